@@ -114,7 +114,7 @@ const serviceOf = (
     endpointId: id,
     host,
     mac,
-    selectors,
+    selectors: selectors && [...selectors],
     addresses: addresses.map(canonicalAddress),
     state: 'serving',
   })),

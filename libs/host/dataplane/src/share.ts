@@ -7,6 +7,8 @@ import type {
   EgressRoutes,
   EncryptionStage,
   HostOptions,
+  SharedBackend,
+  SharedPort,
   SharedRule,
 } from '@skein/share';
 
@@ -86,7 +88,7 @@ export interface OverlayEndpoint {
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;
   /** Ports of its own host that lead to it. */
-  readonly hostPorts?: readonly OverlayPort[] | undefined;
+  readonly hostPorts?: readonly SharedPort[] | undefined;
   /** The keys of the rules' selectors that match it. */
   readonly selectors?: readonly string[] | undefined;
 }
@@ -101,34 +103,13 @@ export interface OverlayService {
     | { readonly affinity?: 'client' | undefined; readonly prefersLocal?: boolean | undefined }
     | undefined;
   /** Only those that this host accepts. */
-  readonly ports?: readonly OverlayPort[] | undefined;
+  readonly ports?: readonly SharedPort[] | undefined;
   /** Sorted by the ids of their endpoints. */
-  readonly backends: readonly OverlayBackend[];
+  readonly backends: readonly SharedBackend[];
   /** The ids of the draining backends whose open connections are reset. */
   readonly toReset?: readonly string[] | undefined;
   /** Only with published ports: the hosts of its backends, stopped ones included. */
   readonly backendHosts?: readonly string[] | undefined;
-}
-
-export interface OverlayPort {
-  readonly protocol: 'tcp' | 'udp';
-  /** Absent: every address of the host. */
-  readonly address?: string | undefined;
-  readonly port: number;
-  readonly targetPort: number;
-  /** The length of a range. Default: 1. */
-  readonly count?: number | undefined;
-}
-
-export interface OverlayBackend {
-  readonly endpointId: string;
-  readonly host: string;
-  readonly mac: string;
-  /** Without prefix length. */
-  readonly addresses: readonly string[];
-  /** `draining`: it keeps its TCP connections and gets no new ones. `gone`: its connections are reset. */
-  readonly state: 'serving' | 'draining' | 'gone';
-  readonly selectors?: readonly string[] | undefined;
 }
 
 /** What the host's kernel lacks, as far as features can do without it. */

@@ -75,12 +75,8 @@ function firstOfEachFamily<Item extends Exit>(exits: readonly Item[]): Item[] {
 }
 
 function inHost<T>(libc: Libc, work: (host: OpenNamespace) => T): T {
-  const host = new OpenNamespace(libc, ownNamespace);
-  try {
-    return work(host);
-  } finally {
-    host.close();
-  }
+  using host = new OpenNamespace(libc, ownNamespace);
+  return work(host);
 }
 
 /** Also those of links without a carrier, such as an idle bridge, which Node does not list. */

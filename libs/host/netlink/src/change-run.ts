@@ -26,13 +26,13 @@ import { atPlaceOf, writeSysctl } from './sysctls';
 import type { Translations } from './translations';
 import type { WireguardDevices } from './wireguard/devices';
 import {
+  openExisting,
   putInterface,
   putLink,
   putPort,
   removeLinks,
   SandboxNotFound,
   untilRunning,
-  within,
 } from './write-links';
 import { rowRequests, staleRowRequests } from './write-rows';
 import { keepingConnections } from './zones';
@@ -229,12 +229,11 @@ export class ChangeRun {
   }
 
   #writeHostRoutes(namespace: OpenNamespace, changes: readonly Change[]): void {
-    within(this.machine.open, hostNetns, (host) =>
-      this.#writeRows(host, changes, (device) => {
-        const veth = namespace.link(device);
-        return veth && namespace.peerOf(veth, host)?.index;
-      }),
-    );
+    using host = openExisting(this.machine.open, hostNetns);
+    this.#writeRows(host, changes, (device) => {
+      const veth = namespace.link(device);
+      return veth && namespace.peerOf(veth, host)?.index;
+    });
     this.#indexes.clear();
   }
 
@@ -243,10 +242,7 @@ export class ChangeRun {
     changes: readonly Change[],
     lookUp: (device: string) => number | undefined,
   ): void {
-    const indexOf = (device: string): number | undefined => {
-      if (!this.#indexes.has(device)) this.#indexes.set(device, lookUp(device));
-      return this.#indexes.get(device);
-    };
+    const indexOf = (device: string) => this.#indexes.getOrInsertComputed(device, lookUp);
     const requests: Request[] = [];
     const owners: Change[] = [];
     const add = (change: Change, requestsOf: typeof rowRequests): void => {

@@ -2,9 +2,9 @@
 // that namespace alive until it is closed. The numbers are from linux/rtnetlink.h.
 
 import { constants } from 'node:os';
-import { AF, messagesIn, struct, type Message } from './codec';
-import { check, openSocket, type Libc, type Poll } from './libc';
-import { NETLINK } from './netlink-socket';
+import { AF, messagesIn, type Message } from './codec';
+import type { Libc, Poll } from './libc';
+import { listenToGroups, NETLINK } from './netlink-socket';
 import { RTM, RTPROT_KERNEL } from './route-messages';
 
 interface Topic {
@@ -12,7 +12,6 @@ interface Topic {
   readonly matters: (message: Message) => boolean;
 }
 
-const SOCK_RAW = 3;
 const RTMGRP = { LINK: 0x1, IPV4_ROUTE: 0x40, IPV6_ROUTE: 0x400 };
 
 /** A routing daemon may add such routes all the time. */
@@ -55,10 +54,8 @@ export class ChangeSocket {
       // Node runs no promises after a call from native code.
       setImmediate(onMessages);
     };
-    this.#descriptor = openSocket(libc, AF.NETLINK, SOCK_RAW, NETLINK.ROUTE);
+    this.#descriptor = listenToGroups(libc, NETLINK.ROUTE, this.#topic.groups);
     try {
-      const groups = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, this.#topic.groups]);
-      check(libc, 'bind', libc.bind(this.#descriptor, groups, groups.length));
       this.#poll = libc.poll(this.#descriptor, this.#wake);
       this.#poll.unref();
     } catch (thrown) {

@@ -10,8 +10,6 @@ const waiting = { tcp: [TCP.LISTEN, TCP.BOUND_INACTIVE], udp: [TCP.CLOSE] };
 
 interface BoundSocket {
   readonly protocol: Protocol;
-  /** Two for a socket on all addresses of both families. */
-  readonly addresses: readonly string[];
   readonly port: number;
   readonly uid: number;
 }
@@ -23,7 +21,7 @@ export class PortOfHost extends Error {}
 const isOrdinaryUser = (uid: number): boolean => (uid >= 1_000 && uid <= 60_000) || uid > 65_535;
 
 /** A UDP client gets its port by chance, and looks like a server. */
-export const isOfHost = ({ uid, protocol, port }: Omit<BoundSocket, 'addresses'>): boolean =>
+export const isOfHost = ({ uid, protocol, port }: BoundSocket): boolean =>
   !isOrdinaryUser(uid) && (protocol === 'tcp' || port < firstClientPort);
 
 /** For each claim whose ports are not all free, the reason. */
@@ -32,16 +30,21 @@ export async function refusedClaims(
   claims: readonly Claim[],
 ): Promise<Map<Claim, Error>> {
   const refused = new Map<Claim, Error>();
-  const sockets = claims.length === 0 ? [] : await boundSockets(namespace);
+  if (claims.length === 0) return refused;
+  const sockets = {
+    tcp: await socketsOf(namespace, 'tcp', waiting.tcp),
+    udp: await socketsOf(namespace, 'udp', waiting.udp),
+  };
   for (const claim of claims) {
     const { protocol, first, count } = claim.ports;
-    for (const socket of sockets.filter((each) => each.protocol === protocol)) {
-      const { port, addresses } = socket;
+    for (const { local, isDual, uid } of sockets[protocol]) {
+      const { port } = local;
       if (port < first || port >= first + count) continue;
+      const addresses = isDual ? ['0.0.0.0', local.address] : [local.address];
       const address = addresses.find((each) => overlap(each, claim.address));
       if (address === undefined || refused.get(claim) instanceof PortOfHost) continue;
       const reason = `A program on this host uses the published port ${port}/${protocol} at ${address}`;
-      const Refusal = isOfHost(socket) ? PortOfHost : Error;
+      const Refusal = isOfHost({ uid, protocol, port }) ? PortOfHost : Error;
       refused.set(claim, new Refusal(`${reason}; stop the program, or publish another port`));
     }
   }
@@ -51,15 +54,4 @@ export async function refusedClaims(
 function overlap(one: string, other: string): boolean {
   const isAny = (address: string): boolean => address === '0.0.0.0' || address === '::';
   return familyOf(one) === familyOf(other) && (one === other || isAny(one) || isAny(other));
-}
-
-async function boundSockets(namespace: OpenNamespace): Promise<BoundSocket[]> {
-  const bound: BoundSocket[] = [];
-  for (const protocol of ['tcp', 'udp'] as const) {
-    for (const { local, isDual, uid } of await socketsOf(namespace, protocol, waiting[protocol])) {
-      const { address, port } = local;
-      bound.push({ protocol, addresses: isDual ? ['0.0.0.0', address] : [address], port, uid });
-    }
-  }
-  return bound;
 }

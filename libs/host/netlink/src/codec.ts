@@ -25,6 +25,8 @@ export interface Message {
 
 export const NLM_F = { REPLACE: 0x100, EXCL: 0x200, CREATE: 0x400, APPEND: 0x800, DUMP: 0x300 };
 export const AF = { INET: 2, BRIDGE: 7, INET6: 10, NETLINK: 16 };
+export const SOCK = { STREAM: 1, RAW: 3 };
+export const protocolNumbers = { tcp: 6, udp: 17 };
 const NLM_F_REQUEST = 1;
 const NLA_F_NESTED = 0x8000;
 const NLA_TYPE_MASK = 0x3fff;

@@ -4,14 +4,15 @@ import { constants } from 'node:os';
 import { mappedMark, midwayMark, type Protocol } from '@skein/kernel';
 import {
   AF,
-  Attributes,
   attribute,
+  Attributes,
   be16,
   be32,
   familyOf,
   ipAttribute,
   nested,
   NLM_F,
+  protocolNumbers,
   u32,
   u8,
   type Request,
@@ -47,7 +48,6 @@ const IPS_DST_NAT = 0x20;
 const TCP_STATE = { SYN_RECV: 2, ESTABLISHED: 3, FIN_WAIT: 4, CLOSE_WAIT: 5, CLOSE: 8 };
 const IP_CT_TCP_FLAG_CLOSE_INIT = 4;
 const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
-const protocolNumbers = { tcp: 6, udp: 17 };
 
 export interface SocketAddress {
   readonly address: string;

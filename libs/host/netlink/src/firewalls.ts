@@ -48,11 +48,10 @@ export class Firewalls {
     const parts: FirewallObject[][] = [];
     for (const { table, isDormant } of this.#tables(netns, namespace, prefix)) {
       parts.push([{ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) }]);
-      await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-        const place = { netns, table };
-        parts.push(await readCounters(socket, place), await readSets(socket, place));
-        parts.push(await this.#withRules(namespace, place, await readChains(socket, place)));
-      });
+      using socket = namespace.openSocket(NETLINK.NETFILTER);
+      const place = { netns, table };
+      parts.push(await readCounters(socket, place), await readSets(socket, place));
+      parts.push(await this.#withRules(namespace, place, await readChains(socket, place)));
     }
     return parts.flat();
   }
@@ -104,9 +103,7 @@ export class Firewalls {
   }
 
   #knownIn(netns: string): Map<string, Known> {
-    const known = this.#known.get(netns) ?? new Map<string, Known>();
-    this.#known.set(netns, known);
-    return known;
+    return this.#known.getOrInsertComputed(netns, () => new Map());
   }
 
   #remember(namespace: OpenNamespace, { action, object }: Change): void {

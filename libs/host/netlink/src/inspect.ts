@@ -5,7 +5,7 @@ import { readOwnFile } from '@skein/machine';
 import { Socket } from 'node:net';
 import type { DuplexOptions } from 'node:stream';
 import { deleteAddress, getAddresses, parseAddress, putAddress } from './address-messages';
-import { familyOf } from './codec';
+import { familyOf, SOCK } from './codec';
 import { getConnections, parseConnection } from './connection-messages';
 import { pairKey } from './learned-maps';
 import { inNamespace, loadLibc, openSocket, type Libc } from './libc';
@@ -23,16 +23,13 @@ export interface SandboxInterface {
   readonly addresses: readonly string[];
 }
 
-// From the Linux headers.
-const SOCK_STREAM = 1;
-
 /** Null if there is no network namespace at this path. */
 export async function inspect<T>(
   path: string,
   ask: (namespace: OpenNamespace) => Promise<T>,
 ): Promise<T | null> {
-  const namespace = OpenNamespace.at(await loadLibc(), path);
-  return namespace === undefined ? null : ask(namespace).finally(() => namespace.close());
+  using namespace = OpenNamespace.at(await loadLibc(), path);
+  return namespace === undefined ? null : await ask(namespace);
 }
 
 /** Null if there is no network namespace at this path. */
@@ -83,12 +80,11 @@ export async function connectedAmong(
     const open = parseConnection(body, () => true);
     return open && pairKey({ client: open.client.address, server: open.destination.address });
   };
-  await inspect(netns, (namespace) =>
-    namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      for await (const part of socket.parts(getConnections, pairIn))
-        for (const pair of part) if (pairs.has(pair)) connected.add(pair);
-    }),
-  );
+  await inspect(netns, async (namespace) => {
+    using socket = namespace.openSocket(NETLINK.NETFILTER);
+    for await (const part of socket.parts(getConnections, pairIn))
+      for (const pair of part) if (pairs.has(pair)) connected.add(pair);
+  });
   return connected;
 }
 
@@ -99,7 +95,7 @@ export async function tcpSocketIn(
   buffer?: Pick<DuplexOptions, 'readableHighWaterMark'>,
 ): Promise<Socket> {
   const libc = await loadLibc();
-  const fd = inNamespace(libc, netns, () => openSocket(libc, familyOf(address), SOCK_STREAM));
+  const fd = inNamespace(libc, netns, () => openSocket(libc, familyOf(address), SOCK.STREAM));
   return new Socket({ fd, allowHalfOpen: true, ...buffer });
 }
 
@@ -109,20 +105,12 @@ export function changeLoopbackAddress(
   action: 'put' | 'remove',
   prefixed: string,
 ): void {
-  const socket = new NetlinkSocket(libc, NETLINK.ROUTE);
-  try {
-    socket.run((action === 'put' ? putAddress : deleteAddress)(loopbackIndex, prefixed));
-  } finally {
-    socket.close();
-  }
+  using socket = new NetlinkSocket(libc, NETLINK.ROUTE);
+  socket.run((action === 'put' ? putAddress : deleteAddress)(loopbackIndex, prefixed));
 }
 
 /** Of the host's nftables. */
 export async function forwardChains(word: string): Promise<ReturnType<typeof forwardChainsOf>> {
-  const socket = new NetlinkSocket(await loadLibc(), NETLINK.NETFILTER);
-  try {
-    return forwardChainsOf(socket, word);
-  } finally {
-    socket.close();
-  }
+  using socket = new NetlinkSocket(await loadLibc(), NETLINK.NETFILTER);
+  return forwardChainsOf(socket, word);
 }

@@ -17,10 +17,10 @@ import {
   type Request,
 } from './codec';
 import type { NetlinkSocket } from './netlink-socket';
-import { familyAndName, nfgenmsgBytes, nftCommit, nftRequest } from './nftables-messages';
+import { nfgenmsgBytes, nftCommit, tableRequest } from './nftables-messages';
 
 const NFT_MSG = { NEWSETELEM: 12, GETSETELEM: 13, DELSETELEM: 14 };
-const NFTA_SET_ELEM_LIST = { TABLE: 1, SET: 2, ELEMENTS: 3 };
+const NFTA_SET_ELEM_LIST = { SET: 2, ELEMENTS: 3 };
 const NFTA_SET_ELEM = { KEY: 1, DATA: 2 };
 const NFTA_LIST_ELEM = 1;
 const NFTA_DATA_VALUE = 1;
@@ -50,9 +50,7 @@ export class LearnedMaps {
     for (const family of ['ipv4', 'ipv6'] as const) {
       const request = { ...this.#request(NFT_MSG.GETSETELEM, family), tolerates };
       for (const { slot, number, ...pair } of this.socket.listNow(request, parseSlots).flat()) {
-        const learned = found.get(pairKey(pair)) ?? { ...pair, numbers: [] };
-        learned.numbers[slot] = number;
-        found.set(pairKey(pair), learned);
+        found.getOrInsert(pairKey(pair), { ...pair, numbers: [] }).numbers[slot] = number;
       }
     }
     return found;
@@ -99,13 +97,12 @@ export class LearnedMaps {
   }
 
   #request(verb: number, family: Family, ...elements: Buffer[]): Request {
-    const [tableFamily, name] = familyAndName(this.table);
-    return nftRequest(
+    const list = elements.length > 0 ? [nested(NFTA_SET_ELEM_LIST.ELEMENTS, ...elements)] : [];
+    return tableRequest(
       verb,
-      tableFamily,
-      text(NFTA_SET_ELEM_LIST.TABLE, name),
+      this.table,
       text(NFTA_SET_ELEM_LIST.SET, learnedMap(family)),
-      ...(elements.length > 0 ? [nested(NFTA_SET_ELEM_LIST.ELEMENTS, ...elements)] : []),
+      ...list,
     );
   }
 }

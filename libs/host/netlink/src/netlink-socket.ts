@@ -10,6 +10,7 @@ import {
   messagesIn,
   NLM_F,
   numberAt,
+  SOCK,
   struct,
   type Message,
   type Request,
@@ -18,7 +19,6 @@ import { check, enableOption, openSocket, type Libc } from './libc';
 import { pause } from './pause';
 
 export const NETLINK = { ROUTE: 0, SOCK_DIAG: 4, NETFILTER: 12, GENERIC: 16 };
-const SOCK_RAW = 3;
 const SOL_NETLINK = 270;
 const NETLINK_CAP_ACK = 10;
 const NETLINK_EXT_ACK = 11;
@@ -45,29 +45,44 @@ export interface ListLimit {
   readonly inside: (open: () => number) => number;
 }
 
+/** Returns a socket that gets the kernel's announcements for these multicast groups. */
+export function listenToGroups(libc: Libc, protocol: number, groups: number): number {
+  const socket = openSocket(libc, AF.NETLINK, SOCK.RAW, protocol);
+  const address = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, groups]);
+  try {
+    check(libc, 'bind', libc.bind(socket, address, address.length));
+    return socket;
+  } catch (thrown) {
+    libc.close(socket);
+    throw thrown;
+  }
+}
+
 export class NetlinkSocket {
-  readonly #libc: Libc;
   descriptor: number;
 
   constructor(
-    libc: Libc,
+    private readonly libc: Libc,
     private readonly protocol: number,
     private readonly limit?: ListLimit,
   ) {
-    this.#libc = libc;
     this.descriptor = this.#open();
   }
 
   #open(): number {
-    const descriptor = openSocket(this.#libc, AF.NETLINK, SOCK_RAW, this.protocol);
+    const descriptor = openSocket(this.libc, AF.NETLINK, SOCK.RAW, this.protocol);
     // Errors then have the kernel's own text, and no copy of the request.
-    enableOption(this.#libc, descriptor, SOL_NETLINK, NETLINK_EXT_ACK);
-    enableOption(this.#libc, descriptor, SOL_NETLINK, NETLINK_CAP_ACK);
+    enableOption(this.libc, descriptor, SOL_NETLINK, NETLINK_EXT_ACK);
+    enableOption(this.libc, descriptor, SOL_NETLINK, NETLINK_CAP_ACK);
     return descriptor;
   }
 
   close(): void {
-    this.#libc.close(this.descriptor);
+    this.libc.close(this.descriptor);
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /** Tries all requests. Returns the errors by position. */
@@ -84,7 +99,7 @@ export class NetlinkSocket {
   async tryAllLater(requests: readonly Request[]): Promise<Map<number, Error>> {
     const bytes = encode(requests, 0);
     const to = [kernelAddress, kernelAddress.length] as const;
-    const sent = await this.#libc.sendtoLater(this.descriptor, bytes, bytes.length, 0, ...to);
+    const sent = await this.libc.sendtoLater(this.descriptor, bytes, bytes.length, 0, ...to);
     const errors = new Map<number, Error>();
     if (sent < 0) errors.set(0, new Error('the kernel has not taken the requests'));
     this.#takeErrors(requests, errors);
@@ -181,14 +196,14 @@ export class NetlinkSocket {
 
   #send(requests: readonly Request[], firstSequence = 0): void {
     const bytes = encode(requests, firstSequence);
-    const libc = this.#libc;
+    const { libc } = this;
     const to = [kernelAddress, kernelAddress.length] as const;
     check(libc, 'sendto', libc.sendto(this.descriptor, bytes, bytes.length, 0, ...to));
   }
 
   /** The next datagram. Reading one of a list makes the kernel write the next. */
   #receive(): Iterable<Message> | undefined {
-    const libc = this.#libc;
+    const { libc } = this;
     const size = libc.recv(this.descriptor, received, received.length, 0);
     if (size < 0 && libc.errno() === constants.errno.EAGAIN) return undefined;
     return messagesIn(received.subarray(0, check(libc, 'recv', size)));
@@ -199,7 +214,7 @@ export class NetlinkSocket {
     const errno = -numberAt(body, 0, 4) | 0;
     if (errno <= 0 || request?.tolerates?.includes(errno) === true) return undefined;
     const details = new Attributes(body, type === NLMSG_ERROR ? 4 + headerBytes : 4);
-    const reasons = [details.text(NLMSGERR_ATTR_MSG) ?? [], this.#libc.strerror(errno)].flat();
+    const reasons = [details.text(NLMSGERR_ATTR_MSG) ?? [], this.libc.strerror(errno)].flat();
     const label = request?.label === undefined ? '' : ` (${request.label})`;
     return new Error(`${reasons.join(': ')}${label}`);
   }

@@ -51,41 +51,33 @@ async function read(
   request: ReadRequest,
 ): Promise<KernelObject[]> {
   const { netns, tablePrefix, claims = [] } = request;
-  const namespace = open(netns);
+  using namespace = open(netns);
   if (namespace === undefined) {
     firewalls.forget(netns);
     translations.forget(netns);
     fastPath.forget(netns);
     return [];
   }
-  try {
-    const devices: KernelObject[] =
-      netns === hostNetns
-        ? await readForwarding(namespace)
-        : await readDevices(namespace, request, open, () => wireguard(netns));
-    const refused = await refusedClaims(namespace, claims);
-    return devices.concat(
-      await firewalls.read(netns, namespace, tablePrefix),
-      netns === hostNetns ? [] : fastPath.read(netns, namespace),
-      claims.filter((claim) => !refused.has(claim)),
-      await translations.read(netns),
-    );
-  } finally {
-    namespace.close();
-  }
+  const devices: KernelObject[] =
+    netns === hostNetns
+      ? await readForwarding(namespace)
+      : await readDevices(namespace, request, open, () => wireguard(netns));
+  const refused = await refusedClaims(namespace, claims);
+  return devices.concat(
+    await firewalls.read(netns, namespace, tablePrefix),
+    netns === hostNetns ? [] : fastPath.read(netns, namespace),
+    claims.filter((claim) => !refused.has(claim)),
+    await translations.read(netns),
+  );
 }
 
 async function readPeers({ open, wireguard }: Machine, netns: string): Promise<KernelObject[]> {
   const devices = await wireguard(netns);
-  const namespace = open(netns);
+  using namespace = open(netns);
   if (namespace === undefined) return [];
-  try {
-    const found = [];
-    for (const link of await namespace.links()) found.push(await devices.read(namespace, link));
-    return found.flatMap((objects) => objects?.filter(({ kind }) => kind === 'peer') ?? []);
-  } finally {
-    namespace.close();
-  }
+  const found = [];
+  for (const link of await namespace.links()) found.push(await devices.read(namespace, link));
+  return found.flatMap((objects) => objects?.filter(({ kind }) => kind === 'peer') ?? []);
 }
 
 const starting = start();

@@ -12,7 +12,7 @@ import {
 } from '@skein/kernel';
 import { Attributes, ipText, numberAt, text, type Request } from './codec';
 import type { NetlinkSocket } from './netlink-socket';
-import { familyAndName, nfgenmsgBytes, nftRequest } from './nftables-messages';
+import { familyAndName, nfgenmsgBytes, tableRequest } from './nftables-messages';
 
 const NFT_MSG = { GETCHAIN: 4, GETSET: 10, GETSETELEM: 13, GETOBJ: 19 };
 /** The same for chains, sets, lists of elements and counters. */
@@ -79,10 +79,8 @@ function listOf<T>(
 }
 
 function requestFor(verb: number, table: string, ...more: Buffer[]): Request {
-  const [family, name] = familyAndName(table);
-  const request = nftRequest(verb, family, text(NFTA_TABLE, name), ...more);
   // Another program may delete the table or the set meanwhile.
-  return { ...request, tolerates: [constants.errno.ENOENT] };
+  return { ...tableRequest(verb, table, ...more), tolerates: [constants.errno.ENOENT] };
 }
 
 /** Without their rules. */

@@ -14,7 +14,7 @@ const NFTA_HOOK_HOOKNUM = 1;
 const NF_INET_FORWARD = 2;
 const NF_DROP = 0;
 const NFTA_RULE = { TABLE: 1, CHAIN: 2, EXPRESSIONS: 4 };
-const NFTA_SET = { TABLE: 1, NAME: 2, HANDLE: 16 };
+const NFTA_SET = { NAME: 2, HANDLE: 16 };
 const NFT_TABLE_F_DORMANT = 1;
 export const nfgenmsgBytes = 4;
 const families: Readonly<Record<string, number>> = {
@@ -32,6 +32,12 @@ export function nftRequest(verb: number, family: number, ...attributes: Buffer[]
     type: (NFNL_SUBSYS_NFTABLES << 8) | verb,
     parts: [Buffer.of(family, 0, 0, 0), ...attributes],
   };
+}
+
+/** A request about the objects of a table. For each kind of them, attribute 1 names the table. */
+export function tableRequest(verb: number, table: string, ...attributes: Buffer[]): Request {
+  const [family, name] = familyAndName(table);
+  return nftRequest(verb, family, text(1, name), ...attributes);
 }
 
 /** Makes all changes or none, and returns the kernel's first error. They must fit into one send. */
@@ -81,19 +87,13 @@ export function tablesOf(
 
 /** The bytes of a chain's rules as the kernel has them. They change with any change of a rule, and with the count of an unnamed counter. */
 export function fingerprintOf(socket: NetlinkSocket, table: string, chain: string): string {
-  const [family, name] = familyAndName(table);
-  const where = [text(NFTA_RULE.TABLE, name), text(NFTA_RULE.CHAIN, chain)];
-  const rules = socket.listNow(nftRequest(NFT_MSG.GETRULE, family, ...where), (body) =>
+  const ofChain = tableRequest(NFT_MSG.GETRULE, table, text(NFTA_RULE.CHAIN, chain));
+  const rules = socket.listNow(ofChain, (body) =>
     new Attributes(body, nfgenmsgBytes).bytes(NFTA_RULE.EXPRESSIONS)?.toString('latin1'),
   );
   // A list such as `{ 1, 2 }` is a set that can't change. Its name may be used again for another list, but not its handle.
   const handles = (rules.join().match(/__(set|map)\d+/g) ?? []).map((set) => {
-    const request = nftRequest(
-      NFT_MSG.GETSET,
-      family,
-      text(NFTA_SET.TABLE, name),
-      text(NFTA_SET.NAME, set),
-    );
+    const request = tableRequest(NFT_MSG.GETSET, table, text(NFTA_SET.NAME, set));
     return socket.get({ ...request, tolerates: [ENOENT] }, (body) =>
       new Attributes(body, nfgenmsgBytes).bytes(NFTA_SET.HANDLE)?.toString('hex'),
     );

@@ -15,7 +15,6 @@ import {
 } from './connection-messages';
 import { LearnedMaps, pairKey } from './learned-maps';
 import { NETLINK } from './netlink-socket';
-import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP, visitSockets } from './socket-messages';
 import { deafness, noteWaking, wakeClients, type Waking } from './wake-clients';
 
@@ -71,27 +70,25 @@ export async function endRefused(
   ask: AskJudge,
 ): Promise<void> {
   await deafness(scope.netns);
-  await inside(machine, scope.netns, (namespace) =>
-    namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      const judge = new Judge(new LearnedMaps(socket, scope.table), ask);
-      const untracked = await refusedSockets(machine, scope, judge);
-      await namespace.withSocket(NETLINK.NETFILTER, async (listing) => {
-        // With those that were just reset: one end may not know yet.
-        const parse = (body: Buffer) => parseConnection(body, () => true, 'reset');
-        for await (const part of listing.parts(getConnections, parse)) {
-          if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
-          const refused = await judge.refusedAmong(part, openingsOf);
-          if (refused.length === 0) continue;
-          // An entry that stays would keep the other end from opening a flow with the same ports.
-          const removed = refused.filter((one) => one.protocol === 'udp' || isToService(one));
-          socket.run(...removed.map(removalOf));
-          const streams = refused.filter(({ protocol }) => protocol === 'tcp');
-          await wakeClients(machine.libc, namespace, streams.flatMap(wakingsOf));
-        }
-      });
-      await wakeClients(machine.libc, namespace, wakingsOfPairs(untracked));
-    }),
-  );
+  using namespace = machine.open(scope.netns);
+  if (namespace === undefined) return;
+  using socket = namespace.openSocket(NETLINK.NETFILTER);
+  const judge = new Judge(new LearnedMaps(socket, scope.table), ask);
+  const untracked = await refusedSockets(machine, scope, judge);
+  using listing = namespace.openSocket(NETLINK.NETFILTER);
+  // With those that were just reset: one end may not know yet.
+  const parse = (body: Buffer) => parseConnection(body, () => true, 'reset');
+  for await (const part of listing.parts(getConnections, parse)) {
+    if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
+    const refused = await judge.refusedAmong(part, openingsOf);
+    if (refused.length === 0) continue;
+    // An entry that stays would keep the other end from opening a flow with the same ports.
+    const removed = refused.filter((one) => one.protocol === 'udp' || isToService(one));
+    socket.run(...removed.map(removalOf));
+    const streams = refused.filter(({ protocol }) => protocol === 'tcp');
+    await wakeClients(machine.libc, namespace, streams.flatMap(wakingsOf));
+  }
+  await wakeClients(machine.libc, namespace, wakingsOfPairs(untracked));
 }
 
 export async function forgetOutbound(machine: Machine, netns: string, ask: AskJudge) {
@@ -99,22 +96,20 @@ export async function forgetOutbound(machine: Machine, netns: string, ask: AskJu
     const found = parseConnection(body, () => true);
     return found?.target || found?.source.address === found?.client.address ? undefined : found;
   };
-  await inside(machine, netns, (namespace) =>
-    namespace.withSocket(NETLINK.NETFILTER, async (listing) => {
-      for await (const part of listing.parts(getConnections, parse)) {
-        const openings = part.map(({ protocol, client, destination, source }) => {
-          return { ...opening(protocol, client, destination), sentAs: source.address };
-        });
-        const verdicts = openings.length === 0 ? [] : await ask(openings);
-        const stale = part.filter((_, at) => verdicts[at]);
-        if (stale.length === 0) continue;
-        await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
-          socket.run(...stale.map(removalOf)),
-        );
-        machine.fastPath.forgetFlows();
-      }
-    }),
-  );
+  using namespace = machine.open(netns);
+  if (namespace === undefined) return;
+  using listing = namespace.openSocket(NETLINK.NETFILTER);
+  for await (const part of listing.parts(getConnections, parse)) {
+    const openings = part.map(({ protocol, client, destination, source }) => {
+      return { ...opening(protocol, client, destination), sentAs: source.address };
+    });
+    const verdicts = openings.length === 0 ? [] : await ask(openings);
+    const stale = part.filter((_, at) => verdicts[at]);
+    if (stale.length === 0) continue;
+    using socket = namespace.openSocket(NETLINK.NETFILTER);
+    socket.run(...stale.map(removalOf));
+    machine.fastPath.forgetFlows();
+  }
 }
 
 export async function track(
@@ -138,22 +133,23 @@ async function wakeBothEnds(
   const isInside = (end: SocketAddress): boolean =>
     prefixes.some((prefix) => contains(prefix, address(end.address)));
   for (const { path, addresses } of sandboxes) {
-    await inside(machine, path, async (sandbox) => {
-      const listeners = await socketsOf(sandbox, 'tcp', [TCP.LISTEN]);
-      const served = new Set(listeners.map(({ local }) => local.port));
-      const isClient = (end: SocketAddress): boolean =>
-        addresses.includes(end.address) && !served.has(end.port);
-      await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
-        const wakings = part
-          .filter(({ local, remote }) => isClient(local) && isInside(remote))
-          .flatMap(({ local, remote }): Waking[] => [
-            { client: local, destination: remote },
-            // Without an answer, the kernel would forget the connection after five minutes.
-            { client: remote, destination: local },
-          ]);
-        hasWoken ||= part.some(({ remote }) => isInside(remote));
-        await inside(machine, netns, (namespace) => wakeClients(machine.libc, namespace, wakings));
-      });
+    using sandbox = machine.open(path);
+    if (sandbox === undefined) continue;
+    const listeners = await socketsOf(sandbox, 'tcp', [TCP.LISTEN]);
+    const served = new Set(listeners.map(({ local }) => local.port));
+    const isClient = (end: SocketAddress): boolean =>
+      addresses.includes(end.address) && !served.has(end.port);
+    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
+      const wakings = part
+        .filter(({ local, remote }) => isClient(local) && isInside(remote))
+        .flatMap(({ local, remote }): Waking[] => [
+          { client: local, destination: remote },
+          // Without an answer, the kernel would forget the connection after five minutes.
+          { client: remote, destination: local },
+        ]);
+      hasWoken ||= part.some(({ remote }) => isInside(remote));
+      using namespace = machine.open(netns);
+      if (namespace !== undefined) await wakeClients(machine.libc, namespace, wakings);
     });
   }
   return hasWoken;
@@ -191,15 +187,6 @@ class Judge {
   }
 }
 
-async function inside<T>(
-  { open }: Machine,
-  netns: string,
-  work: (namespace: OpenNamespace) => Promise<T>,
-): Promise<T | undefined> {
-  const namespace = open(netns);
-  return namespace && work(namespace).finally(() => namespace.close());
-}
-
 /** Returns the `pairOf` of each socket in the sandboxes that is refused unless it is tracked. */
 async function refusedSockets(
   machine: Machine,
@@ -208,18 +195,18 @@ async function refusedSockets(
 ): Promise<Set<string>> {
   const pairs = new Set<string>();
   for (const { path, addresses } of sandboxes) {
-    await inside(machine, path, (sandbox) =>
-      visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
-        const own = part.filter(
-          ({ local, remote }) =>
-            addresses.includes(local.address) && !addresses.includes(remote.address),
-        );
-        const refused = await judge.refusedAmong(own, ({ local, remote }) =>
-          openingsByPorts(local, remote),
-        );
-        for (const { local, remote } of refused) pairs.add(pairOf(local, remote));
-      }),
-    );
+    using sandbox = machine.open(path);
+    if (sandbox === undefined) continue;
+    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
+      const own = part.filter(
+        ({ local, remote }) =>
+          addresses.includes(local.address) && !addresses.includes(remote.address),
+      );
+      const refused = await judge.refusedAmong(own, ({ local, remote }) =>
+        openingsByPorts(local, remote),
+      );
+      for (const { local, remote } of refused) pairs.add(pairOf(local, remote));
+    });
   }
   return pairs;
 }

@@ -51,7 +51,7 @@ export class OpenNamespace {
     if (userSandbox.test(path))
       this.#limit = { datagrams: datagramsOfUser, inside: (open) => this.inside(open) };
     try {
-      this.socket = this.inside(() => new NetlinkSocket(libc, NETLINK.ROUTE, this.#limit));
+      this.socket = this.openSocket(NETLINK.ROUTE);
     } catch (thrown) {
       closeSync(this.file);
       throw thrown;
@@ -68,15 +68,18 @@ export class OpenNamespace {
     closeSync(this.file);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /** `work` must be synchronous. */
   inside<T>(work: () => T): T {
     return inNamespace(this.#libc, this.file, work);
   }
 
-  /** With a socket of its own, `work` may pause in the middle of a list. */
-  async withSocket<T>(protocol: number, work: (socket: NetlinkSocket) => Promise<T>): Promise<T> {
-    const socket = this.inside(() => new NetlinkSocket(this.#libc, protocol, this.#limit));
-    return work(socket).finally(() => socket.close());
+  /** With a socket of its own, a caller may pause in the middle of a list. */
+  openSocket(protocol: number): NetlinkSocket {
+    return this.inside(() => new NetlinkSocket(this.#libc, protocol, this.#limit));
   }
 
   link(nameOrIndex: string | number): FoundLink | undefined {

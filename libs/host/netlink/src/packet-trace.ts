@@ -3,9 +3,9 @@
 // numbers are from linux/netfilter/nf_tables.h.
 
 import { constants } from 'node:os';
-import { AF, Attributes, ipText, messagesIn, struct } from './codec';
-import { check, openSocket, setReceiveBytes, type Libc } from './libc';
-import { NETLINK, NetlinkSocket } from './netlink-socket';
+import { Attributes, ipText, messagesIn } from './codec';
+import { setReceiveBytes, type Libc } from './libc';
+import { listenToGroups, NETLINK, NetlinkSocket } from './netlink-socket';
 import { tableRemoval, type NftTable } from './nft-rules';
 import {
   familyAndName,
@@ -57,7 +57,6 @@ const NFTA_TRACE = {
 const NFT_TRACETYPE_POLICY = 1;
 const NFTA_VERDICT_CODE = 1;
 const NF_DROP = 0;
-const SOCK_RAW = 3;
 const tcpHeaderBytes = 20;
 const tcpFlags = { offset: 13, SYN: 2, RST: 4 };
 
@@ -85,11 +84,14 @@ export class PacketTrace {
   ) {
     this.#socket = namespace.inside(() => new NetlinkSocket(libc, NETLINK.NETFILTER));
     try {
-      this.#events = namespace.inside(() => listenToTraces(libc));
+      this.#events = namespace.inside(() =>
+        listenToGroups(libc, NETLINK.NETFILTER, NFNLGRP_NFTRACE),
+      );
     } catch (thrown) {
       this.#socket.close();
       throw thrown;
     }
+    setReceiveBytes(libc, this.#events, receiveBytes);
     this.#timer = setInterval(() => this.#read(), readEveryMs);
   }
 
@@ -191,19 +193,6 @@ export async function removeTraceTables(
     return tables.length > 0;
   } finally {
     libc.closeLater(socket.descriptor);
-  }
-}
-
-function listenToTraces(libc: Libc): number {
-  const socket = openSocket(libc, AF.NETLINK, SOCK_RAW, NETLINK.NETFILTER);
-  const groups = struct([2, AF.NETLINK], [2, 0], [4, 0], [4, NFNLGRP_NFTRACE]);
-  try {
-    check(libc, 'bind', libc.bind(socket, groups, groups.length));
-    setReceiveBytes(libc, socket, receiveBytes);
-    return socket;
-  } catch (thrown) {
-    libc.close(socket);
-    throw thrown;
   }
 }
 

@@ -44,9 +44,15 @@ export async function readDevices(
     const hasPeers = link.type === 'wireguard' || link.type === 'tun';
     const withPeers = hasPeers ? await (await wireguard()).read(namespace, link) : undefined;
     if (withPeers !== undefined) for (const each of withPeers) objects.push(each);
-    else if (underlay !== undefined)
-      objects.push(readVxlan(namespace, netns, link, underlay, open));
-    else if (sandbox === undefined) objects.push(linkOf(netns, link));
+    else if (underlay !== undefined) {
+      // A namespace whose file was replaced may live on, and with it the devices that use it.
+      using other = open(underlay);
+      const isThere = other !== undefined && namespace.leadsTo(link, other);
+      objects.push({
+        ...(linkOf(netns, link) as Vxlan),
+        underlay: isThere ? underlay : otherNetns,
+      });
+    } else if (sandbox === undefined) objects.push(linkOf(netns, link));
     else objects.push(...(await readVeth(namespace, netns, link, sandbox, open)));
     const bridge = names.get(link.bridgeIndex ?? 0);
     if (bridge === undefined) continue;
@@ -81,23 +87,6 @@ function linkOf(netns: string, link: FoundLink): Link {
   return type === 'veth' ? { ...base, type, isUp } : { ...base, type: 'other' };
 }
 
-/** A namespace whose file was replaced may live on, and with it the devices that use it. */
-function readVxlan(
-  namespace: OpenNamespace,
-  netns: string,
-  link: FoundLink,
-  underlay: string,
-  open: Open,
-): Vxlan {
-  const other = open(underlay);
-  try {
-    const isThere = other !== undefined && namespace.leadsTo(link, other);
-    return { ...(linkOf(netns, link) as Vxlan), underlay: isThere ? underlay : otherNetns };
-  } finally {
-    other?.close();
-  }
-}
-
 async function readVeth(
   namespace: OpenNamespace,
   netns: string,
@@ -106,48 +95,39 @@ async function readVeth(
   open: Open,
 ): Promise<KernelObject[]> {
   const veth = { ...linkOf(netns, link), type: 'veth' } as const;
-  const other = open(sandbox);
+  using other = open(sandbox);
   if (other === undefined) return [veth];
-  try {
-    const peer = namespace.peerOf(link, other);
-    if (peer === undefined) return [{ ...veth, peer: { netns: otherNetns, name: '', mac: '' } }];
-    const { name, mac, mtu, gsoMaxBytes, isUp } = peer;
-    const addresses = await other.socket.list(getAddresses, parseAddress);
-    const all = await other.socket.list(getRoutes, parseRoute);
-    const isSkeins = ({ index, isOwn }: FoundRoute): boolean => isOwn && index === peer.index;
-    // In the host's namespace, Skein's routes with a gateway are objects of their own.
-    const ofHost = sandbox === hostNetns ? all.filter(isSkeins) : [];
-    const routes = all.filter(
-      (each) => sandbox !== hostNetns || (each.index === peer.index && !each.isOwn),
-    );
-    return [
-      ...ofHost.map(({ route }): KernelObject => ({
-        kind: 'route',
-        netns,
-        device: link.name,
-        isOfHostEnd: true,
-        ...route,
-      })),
-      { ...veth, peer: { netns: sandbox, name, mac } },
-      {
-        kind: 'interface',
-        netns,
-        device: link.name,
-        sandbox,
-        mac,
-        mtu,
-        gsoMaxBytes,
-        isUp,
-        ...(peer.bridgeIndex && { bridge: other.link(peer.bridgeIndex)?.name }),
-        addresses: addresses
-          .filter(({ index }) => index === peer.index)
-          .map(({ address }) => address),
-        routes: routes.map((each) => (isSkeins(each) ? each.route : { prefix: each.route.prefix })),
-      },
-    ];
-  } finally {
-    other.close();
-  }
+  const peer = namespace.peerOf(link, other);
+  if (peer === undefined) return [{ ...veth, peer: { netns: otherNetns, name: '', mac: '' } }];
+  const { name, mac, mtu, gsoMaxBytes, isUp } = peer;
+  const addresses = await other.socket.list(getAddresses, parseAddress);
+  const all = await other.socket.list(getRoutes, parseRoute);
+  const isSkeins = ({ index, isOwn }: FoundRoute): boolean => isOwn && index === peer.index;
+  // In the host's namespace, Skein's routes with a gateway are objects of their own.
+  const ofHost = sandbox === hostNetns ? all.filter(isSkeins) : [];
+  const routes = all.filter(
+    (each) => sandbox !== hostNetns || (each.index === peer.index && !each.isOwn),
+  );
+  const hostEnd = { netns, device: link.name, isOfHostEnd: true } as const;
+  return [
+    ...ofHost.map(({ route }): KernelObject => ({ kind: 'route', ...hostEnd, ...route })),
+    { ...veth, peer: { netns: sandbox, name, mac } },
+    {
+      kind: 'interface',
+      netns,
+      device: link.name,
+      sandbox,
+      mac,
+      mtu,
+      gsoMaxBytes,
+      isUp,
+      ...(peer.bridgeIndex && { bridge: other.link(peer.bridgeIndex)?.name }),
+      addresses: addresses
+        .filter(({ index }) => index === peer.index)
+        .map(({ address }) => address),
+      routes: routes.map((each) => (isSkeins(each) ? each.route : { prefix: each.route.prefix })),
+    },
+  ];
 }
 
 /** Joins the bridge's row and the VXLAN devices' rows of each MAC. */
@@ -170,8 +150,7 @@ async function readRows(
       floods.push({ kind: 'flood', netns, device, destination });
       continue;
     }
-    const row = rows.get(mac) ?? { kind: 'fdb', netns, mac, port: null };
-    rows.set(mac, row);
+    const row = rows.getOrInsert(mac, { kind: 'fdb', netns, mac, port: null });
     if (isLocal) row.isLocal = true;
     if (destination === undefined) row.port = device;
     else if (row.tunnel !== undefined && row.tunnel.device !== device) {

@@ -1,7 +1,7 @@
 // Reads the flows that rules have counted in a namespace, and the connections that are open there.
 
 import type { CountedFlow, FlowElement, FlowReading, FlowRequest, Protocol } from '@skein/kernel';
-import { ipText } from './codec';
+import { ipText, protocolNumbers } from './codec';
 import { getConnections, parseConnection, type SocketAddress } from './connection-messages';
 import { NETLINK } from './netlink-socket';
 import { readCountedElements, readCounters, type CountedElement } from './nft-objects';
@@ -9,30 +9,23 @@ import type { Open, OpenNamespace } from './open-namespace';
 import { socketsOf, TCP, visitSockets } from './socket-messages';
 
 const prefix = 'sk-flows-';
-const protocolNumbers = { tcp: 6, udp: 17 };
 /** As many as a set of the kernel counts. One container cannot take the room of all others. */
 const maxOpenFlows = 8_192;
 const maxOpenOfSource = maxOpenFlows / 4;
 
 export async function readFlows(open: Open, request: FlowRequest): Promise<FlowReading> {
   const { netns, table } = request;
-  const namespace = open(netns);
+  using namespace = open(netns);
   if (namespace === undefined) return { elements: [], counters: {}, open: [] };
-  try {
-    const counted = await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-      const counters = (await readCounters(socket, { netns, table }))
-        .filter(({ name }) => name.startsWith(prefix))
-        .map(({ name, counted }) => [name, counted?.packets ?? 0] as const);
-      const elements = await readCountedElements(socket, table, prefix);
-      return { counters: Object.fromEntries(counters), elements: elements.map(flowOf) };
-    });
-    return {
-      ...counted,
-      ...(request.open ? await openFlows(open, namespace, request.open) : { open: [] }),
-    };
-  } finally {
-    namespace.close();
-  }
+  using socket = namespace.openSocket(NETLINK.NETFILTER);
+  const counters = (await readCounters(socket, { netns, table }))
+    .filter(({ name }) => name.startsWith(prefix))
+    .map(({ name, counted }) => [name, counted?.packets ?? 0] as const);
+  return {
+    counters: Object.fromEntries(counters),
+    elements: (await readCountedElements(socket, table, prefix)).map(flowOf),
+    ...(request.open ? await openFlows(open, namespace, request.open) : { open: [] }),
+  };
 }
 
 /** The key is two addresses, the protocol, and perhaps a port. Each field starts at a multiple of four bytes. */
@@ -59,21 +52,19 @@ async function openFlows(
 ): Promise<Pick<FlowReading, 'open' | 'openAsCalled' | 'missedOpen'>> {
   const flows = new OpenFlows();
   const asCalled = new OpenFlows();
-  await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-    const parse = (body: Buffer) => parseConnection(body, () => true);
-    for await (const part of socket.parts(getConnections, parse)) {
-      for (const { protocol, client, target, destination, ...state } of part) {
-        if (state.isPickedUp || state.isOpening) continue;
-        if (target !== undefined && !state.isMapped)
-          asCalled.add('tracked', protocol, client, destination);
-        flows.add('tracked', protocol, client, target ?? destination);
-      }
+  using socket = namespace.openSocket(NETLINK.NETFILTER);
+  const parse = (body: Buffer) => parseConnection(body, () => true);
+  for await (const part of socket.parts(getConnections, parse)) {
+    for (const { protocol, client, target, destination, ...state } of part) {
+      if (state.isPickedUp || state.isOpening) continue;
+      if (target !== undefined && !state.isMapped)
+        asCalled.add('tracked', protocol, client, destination);
+      flows.add('tracked', protocol, client, target ?? destination);
     }
-  });
+  }
   for (const { sandbox, addresses } of sandboxes) {
-    const inside = open(sandbox);
-    if (inside !== undefined)
-      await addAccepted(flows, inside, addresses).finally(() => inside.close());
+    using inside = open(sandbox);
+    if (inside !== undefined) await addAccepted(flows, inside, addresses);
   }
   return { open: flows.list(), openAsCalled: asCalled.list(), missedOpen: flows.missed };
 }

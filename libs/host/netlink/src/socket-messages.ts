@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os';
 import type { Protocol } from '@skein/kernel';
-import { AF, Attributes, ipText, struct } from './codec';
+import { AF, Attributes, ipText, protocolNumbers, struct } from './codec';
 import type { SocketAddress } from './connection-messages';
 import { NETLINK } from './netlink-socket';
 import type { OpenNamespace } from './open-namespace';
@@ -12,7 +12,6 @@ const INET_DIAG_SKV6ONLY = 11;
 const sockidBytes = 48;
 const uidOffset = 64;
 const diagMessageBytes = 72;
-const protocolNumbers = { tcp: 6, udp: 17 };
 /** UDP uses them too. */
 export const TCP = {
   ESTABLISHED: 1,
@@ -47,22 +46,21 @@ export async function socketsOf(
 }
 
 /** Passes on a few sockets at a time, and keeps none. */
-export function visitSockets(
+export async function visitSockets(
   namespace: OpenNamespace,
   protocol: Protocol,
   states: readonly number[],
   visit: (part: readonly FoundSocket[]) => Promise<void> | void,
 ): Promise<void> {
   const mask = states.reduce((bits, state) => bits | (1 << state), 0);
-  return namespace.withSocket(NETLINK.SOCK_DIAG, async (socket) => {
-    for (const family of [AF.INET, AF.INET6]) {
-      const head = struct([1, family], [1, protocolNumbers[protocol]], [2, 0], [4, mask]);
-      const parts = [head, Buffer.alloc(sockidBytes)];
-      // The kernel may lack the module for this protocol.
-      const request = { type: SOCK_DIAG_BY_FAMILY, parts, tolerates: [constants.errno.ENOENT] };
-      for await (const part of socket.parts(request, parseSocket)) await visit(part);
-    }
-  });
+  using socket = namespace.openSocket(NETLINK.SOCK_DIAG);
+  for (const family of [AF.INET, AF.INET6]) {
+    const head = struct([1, family], [1, protocolNumbers[protocol]], [2, 0], [4, mask]);
+    const parts = [head, Buffer.alloc(sockidBytes)];
+    // The kernel may lack the module for this protocol.
+    const request = { type: SOCK_DIAG_BY_FAMILY, parts, tolerates: [constants.errno.ENOENT] };
+    for await (const part of socket.parts(request, parseSocket)) await visit(part);
+  }
 }
 
 function parseSocket(body: Buffer): FoundSocket {

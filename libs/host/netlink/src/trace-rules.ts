@@ -1,7 +1,7 @@
 // The tables that turn on nftables' trace for the first packets of one TCP connection. They change
 // no packet. The kernel forgets the trace of a packet between namespaces, so each needs its own.
 
-import { AF, be32, type Request } from './codec';
+import { AF, be32, protocolNumbers, type Request } from './codec';
 import {
   compare,
   expression,
@@ -34,7 +34,6 @@ const NFPROTO = { INET: 1, NETDEV: 5 };
 const NFT_META = { NFTRACE: 12, L4PROTO: 16 };
 const NFT_TABLE_F_OWNER = 2;
 const transportHeader = 2;
-const protocols = { tcp: 6, udp: 17 };
 
 /** Before and after all chains that Skein, iptables and firewalld create. */
 const priorities = { ingress: -999, prerouting: -999, output: -999, input: 999, postrouting: 999 };
@@ -79,10 +78,10 @@ function rulesOf(direction: Direction, { sequence, vxlanPort }: TraceTarget): Bu
     load(Buffer.of(1)),
     expression('meta', be32(2, NFT_META.NFTRACE), be32(3, register)),
   ];
-  const plain = [...matchProtocol(protocols.tcp), ...traceIfAt(0)];
+  const plain = [...matchProtocol(protocolNumbers.tcp), ...traceIfAt(0)];
   if (vxlanPort === undefined) return [plain];
   const isVxlan = [
-    ...matchProtocol(protocols.udp),
+    ...matchProtocol(protocolNumbers.udp),
     ...matchField([transportHeader, 2], Buffer.of(vxlanPort >> 8, vxlanPort & 0xff)),
   ];
   return [plain, ...innerTcpOffsets.map((tcpOffset) => [...isVxlan, ...traceIfAt(tcpOffset)])];

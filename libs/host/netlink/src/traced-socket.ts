@@ -3,12 +3,11 @@
 
 import { closeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { familyOf, numberAt, struct } from './codec';
+import { familyOf, numberAt, SOCK, struct } from './codec';
 import { check, openSocket, type Libc } from './libc';
 import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
 
-const SOCK_STREAM = 1;
 const SOL = { SOCKET: 1, TCP: 6 };
 const SO_LINGER = 13;
 const TCP_OPTION = { INFO: 11, REPAIR: 19, REPAIR_QUEUE: 20, QUEUE_SEQ: 21 };
@@ -33,7 +32,7 @@ export function tracedSocket(
   address: string,
   sequence: number,
 ): TracedSocket {
-  const fd = namespace.inside(() => openSocket(libc, familyOf(address), SOCK_STREAM));
+  const fd = namespace.inside(() => openSocket(libc, familyOf(address), SOCK.STREAM));
   const set = (level: number, option: number, ...numbers: number[]): void => {
     const value = struct(...numbers.map((number) => [4, number] as const));
     check(libc, 'setsockopt', libc.setsockopt(fd, level, option, value, value.length));

@@ -65,8 +65,7 @@ export class Translations {
   }
 
   async write(netns: string, changes: readonly Change[]): Promise<void> {
-    const place = this.#places.get(netns) ?? emptyPlace(netns);
-    this.#places.set(netns, place);
+    const place = this.#places.getOrInsertComputed(netns, emptyPlace);
     for (const change of changes) {
       const translation = change.object as Translation;
       const key = keyOf(translation);
@@ -122,9 +121,8 @@ export class Translations {
   }
 
   async #end({ netns }: Place, namespace: OpenNamespace, stale: readonly Stale[]): Promise<void> {
-    await namespace.withSocket(NETLINK.NETFILTER, async (socket) =>
-      socket.run(...stale.map(removalOf)),
-    );
+    using socket = namespace.openSocket(NETLINK.NETFILTER);
+    socket.run(...stale.map(removalOf));
     this.onDeleted();
     const waiting = stale.filter(({ isWaiting }) => isWaiting);
     const deaf = deafness(netns);
@@ -134,9 +132,8 @@ export class Translations {
   }
 
   async #wakeLater(netns: string, waiting: readonly Stale[]): Promise<void> {
-    const namespace = this.open(netns);
-    if (namespace === undefined) return;
-    await wakeClients(this.libc, namespace, waiting).finally(() => namespace.close());
+    using namespace = this.open(netns);
+    if (namespace !== undefined) await wakeClients(this.libc, namespace, waiting);
   }
 
   /** Passes on a few connections at a time. It judges them by the latest translations. */
@@ -145,29 +142,24 @@ export class Translations {
     { checked, lists, count }: Search,
     visit: (stale: readonly Stale[], namespace: OpenNamespace) => Promise<void> | void,
   ): Promise<void> {
-    const namespace = this.open(netns);
+    using namespace = this.open(netns);
     if (namespace === undefined) return;
-    try {
-      const candidates = await byDestination(namespace, checked);
-      const parse = (body: Buffer): Stale | undefined => {
-        count();
-        const connection = parseConnection(body, (to) => candidates.has(to), 'halfClosed');
-        if (connection === undefined) return undefined;
-        const [key] =
-          candidates.get(connection.destination.address)?.find(([own, earlier]) => {
-            const latest = applied.get(own);
-            return violates(connection, { translation: latest ?? earlier, isRemoved: !latest });
-          }) ?? [];
-        return key === undefined ? undefined : { ...connection, key };
-      };
-      await namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-        for (const list of lists) {
-          for await (const stale of socket.parts(list, parse))
-            if (stale.length > 0) await visit(stale, namespace);
-        }
-      });
-    } finally {
-      namespace.close();
+    const candidates = await byDestination(namespace, checked);
+    const parse = (body: Buffer): Stale | undefined => {
+      count();
+      const connection = parseConnection(body, (to) => candidates.has(to), 'halfClosed');
+      if (connection === undefined) return undefined;
+      const [key] =
+        candidates.get(connection.destination.address)?.find(([own, earlier]) => {
+          const latest = applied.get(own);
+          return violates(connection, { translation: latest ?? earlier, isRemoved: !latest });
+        }) ?? [];
+      return key === undefined ? undefined : { ...connection, key };
+    };
+    using socket = namespace.openSocket(NETLINK.NETFILTER);
+    for (const list of lists) {
+      for await (const stale of socket.parts(list, parse))
+        if (stale.length > 0) await visit(stale, namespace);
     }
   }
 }

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { fstatSync, readdirSync, statSync, type Stats } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tryOr } from '@skein/basics';
-import { numberAt } from './codec';
+import { numberAt, struct } from './codec';
 import { check, type Libc } from './libc';
 import { NamespaceFiles, userSandboxNames, type KernelSettings } from './namespace-files';
 
@@ -49,17 +49,11 @@ export class UserSandboxes {
 
   /** Returns the id of the user who has connected. */
   callerOf(socket: Socket): number {
-    const credentials = Buffer.alloc(12);
-    const size = Buffer.from(Uint32Array.of(credentials.length).buffer);
-    const result = this.libc.getsockopt(
-      descriptorOf(socket),
-      SOL_SOCKET,
-      SO_PEERCRED,
-      credentials,
-      size,
-    );
+    const ucred = Buffer.alloc(12);
+    const size = struct([4, ucred.length]);
+    const result = this.libc.getsockopt(descriptorOf(socket), SOL_SOCKET, SO_PEERCRED, ucred, size);
     check(this.libc, 'getsockopt', result);
-    return numberAt(credentials, 4, 4);
+    return numberAt(ucred, 4, 4);
   }
 
   /**

@@ -6,13 +6,12 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { address, addressBytes, checksum } from '@skein/ip';
-import { AF, familyOf, struct } from './codec';
+import { AF, familyOf, SOCK, struct } from './codec';
 import type { Connection } from './connection-messages';
 import { openSocket, type Libc } from './libc';
 import type { OpenNamespace } from './open-namespace';
 import { pause } from './pause';
 
-const SOCK_RAW = 3;
 const IPPROTO = { TCP: 6, RAW: 255 };
 const tcpBytes = 20;
 const synAck = 0x12;
@@ -45,14 +44,13 @@ export async function wakeClients(
   connections: Iterable<Waking>,
 ): Promise<void> {
   const sockets = new Map<number, number>();
+  const open = (family: number): number =>
+    namespace.inside(() => openSocket(libc, family, SOCK.RAW, IPPROTO.RAW));
   try {
     for (const connection of connections) {
       const { address: client } = connection.client;
       const family = familyOf(client);
-      const socket =
-        sockets.get(family) ??
-        namespace.inside(() => openSocket(libc, family, SOCK_RAW, IPPROTO.RAW));
-      sockets.set(family, socket);
+      const socket = sockets.getOrInsertComputed(family, open);
       const [packet, to] = [packetFor(connection), socketAddress(client)];
       libc.sendto(socket, packet, packet.length, 0, to, to.length);
       await pause();

@@ -46,14 +46,11 @@ export class SandboxNotFound extends Error {
   }
 }
 
-export function within(open: Open, netns: string, work: (other: OpenNamespace) => void): void {
+/** Throws if there is no such namespace. */
+export function openExisting(open: Open, netns: string): OpenNamespace {
   const other = open(netns);
   if (other === undefined) throw new SandboxNotFound(netns);
-  try {
-    work(other);
-  } finally {
-    other.close();
-  }
+  return other;
 }
 
 export function existingLink(namespace: OpenNamespace, name: string): FoundLink {
@@ -94,25 +91,20 @@ function createLink(namespace: OpenNamespace, link: Link, open: Open): void {
 }
 
 function createVxlan(namespace: OpenNamespace, link: Vxlan, open: Open): void {
-  const underlay = open(link.underlay ?? hostNetns);
+  using underlay = open(link.underlay ?? hostNetns);
   if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
-  try {
-    underlay.socket.run(addVxlan(link, namespace.file));
-  } finally {
-    underlay.close();
-  }
+  underlay.socket.run(addVxlan(link, namespace.file));
 }
 
 function createVeth(namespace: OpenNamespace, veth: Veth, open: Open): void {
   const { peer } = veth;
   if (peer === undefined) throw new Error(`${veth.name} has no other end`);
-  within(open, peer.netns, (other) => {
-    // Not if the veth exists: then this may be its other end, which an engine is about to take.
-    const mayBeLeft = peer.netns === hostNetns && namespace.link(veth.name) === undefined;
-    if (mayBeLeft) other.socket.run(deleteLink(peer.name));
-    namespace.socket.run(addVeth(veth, peer, other.file));
-    if (peer.netns === veth.netns) other.socket.run(withoutLinkLocal(peer.name));
-  });
+  using other = openExisting(open, peer.netns);
+  // Not if the veth exists: then this may be its other end, which an engine is about to take.
+  const mayBeLeft = peer.netns === hostNetns && namespace.link(veth.name) === undefined;
+  if (mayBeLeft) other.socket.run(deleteLink(peer.name));
+  namespace.socket.run(addVeth(veth, peer, other.file));
+  if (peer.netns === veth.netns) other.socket.run(withoutLinkLocal(peer.name));
 }
 
 /** Returns the errors by position. Invariant (P1): a link that stays is a fault, because its endpoint may still be reachable. */
@@ -161,32 +153,25 @@ export function putInterface(
 ): void {
   const { device, sandbox, mac, mtu, gsoMaxBytes, isUp, isOptional } = wanted;
   if (sandbox === null) return;
-  try {
-    within(open, sandbox, (other) => {
-      const peer = namespace.peerOf(existingLink(namespace, device), other);
-      if (peer === undefined && isOptional) return;
-      if (peer === undefined) throw new Error(`The other end of ${device} is not in ${sandbox}`);
-      const { index } = peer;
-      const bridgeIndex = wanted.bridge ? existingLink(other, wanted.bridge).index : undefined;
-      // Down first, so that the link-local address follows the MAC.
-      const newMac = [setLink(index, { isUp: false }), setLink(index, { mac })];
-      other.socket.run(
-        ...(peer.mac === mac ? [] : newMac),
-        setLink(index, { mtu, gsoMaxBytes, bridgeIndex }),
-        setLink(loopbackIndex, { isUp: true }),
-        ...wanted.addresses.map((address) => putAddress(index, address)),
-        setLink(index, { isUp }),
-        ...wanted.routes.flatMap((route) =>
-          route.gateway ? [] : addRoute(index, route, 'append'),
-        ),
-      );
-      const all = [...wanted.routes, ...((found as PeerInterface | undefined)?.routes ?? [])];
-      if (all.some(({ gateway }) => gateway))
-        other.socket.run(...gatewayRoutes(other, index, wanted));
-    });
-  } catch (thrown) {
-    if (!(isOptional && thrown instanceof SandboxNotFound)) throw thrown;
-  }
+  using other = isOptional ? open(sandbox) : openExisting(open, sandbox);
+  if (other === undefined) return;
+  const peer = namespace.peerOf(existingLink(namespace, device), other);
+  if (peer === undefined && isOptional) return;
+  if (peer === undefined) throw new Error(`The other end of ${device} is not in ${sandbox}`);
+  const { index } = peer;
+  const bridgeIndex = wanted.bridge ? existingLink(other, wanted.bridge).index : undefined;
+  // Down first, so that the link-local address follows the MAC.
+  const newMac = [setLink(index, { isUp: false }), setLink(index, { mac })];
+  other.socket.run(
+    ...(peer.mac === mac ? [] : newMac),
+    setLink(index, { mtu, gsoMaxBytes, bridgeIndex }),
+    setLink(loopbackIndex, { isUp: true }),
+    ...wanted.addresses.map((address) => putAddress(index, address)),
+    setLink(index, { isUp }),
+    ...wanted.routes.flatMap((route) => (route.gateway ? [] : addRoute(index, route, 'append'))),
+  );
+  const all = [...wanted.routes, ...((found as PeerInterface | undefined)?.routes ?? [])];
+  if (all.some(({ gateway }) => gateway)) other.socket.run(...gatewayRoutes(other, index, wanted));
 }
 
 /** Each gets a metric of its own: the kernel would spread IPv6 connections over routes with the same one. */

@@ -35,14 +35,13 @@ function zonesByMark(changes: readonly Change[]): Map<number, number> {
   return zones;
 }
 
-function move(namespace: OpenNamespace, zones: ReadonlyMap<number, number>): Promise<void> {
-  return namespace.withSocket(NETLINK.NETFILTER, async (socket) => {
-    // The kernel leaves out the connections between containers and to the outside.
-    const marked = getMarkedConnections([...zones.keys()].reduce((bits, mark) => bits & mark, -1));
-    const moves = await socket.list(marked, (body) => requestsToMove(body, zones));
-    for (const requests of moves) {
-      socket.run(...requests);
-      await pause();
-    }
-  });
+async function move(namespace: OpenNamespace, zones: ReadonlyMap<number, number>): Promise<void> {
+  using socket = namespace.openSocket(NETLINK.NETFILTER);
+  // The kernel leaves out the connections between containers and to the outside.
+  const marked = getMarkedConnections([...zones.keys()].reduce((bits, mark) => bits & mark, -1));
+  const moves = await socket.list(marked, (body) => requestsToMove(body, zones));
+  for (const requests of moves) {
+    socket.run(...requests);
+    await pause();
+  }
 }

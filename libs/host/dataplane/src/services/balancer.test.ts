@@ -1,14 +1,15 @@
 import { describe, expect, it } from '@jest/globals';
 import { keyOf } from '@skein/kernel';
+import type { SharedBackend } from '@skein/share';
 import { a, b, hosts, settings, share, web } from '../../test';
 import { slotsOf } from './backend-slots';
 import { trackingSettings } from './balancer';
 import { DesiredState } from '../desired-state';
 import { entriesOf } from './entry-plan';
-import type { OverlayBackend, OverlayService } from '../share';
+import type { OverlayService } from '../share';
 
 const addressAt = (at: number): string => `10.1.${at >> 8}.${at & 255}`;
-const backend = (at: number, more: Partial<OverlayBackend> = {}): OverlayBackend => ({
+const backend = (at: number, more: Partial<SharedBackend> = {}): SharedBackend => ({
   endpointId: `e${at}`,
   host: 'h2',
   mac: b.mac,
@@ -36,7 +37,7 @@ function takeChanges({ kernel }: DesiredState): string[] {
 }
 
 describe('affinity', () => {
-  const slots = (list: OverlayBackend[], self = 'h1') =>
+  const slots = (list: SharedBackend[], self = 'h1') =>
     slotsOf(service(0, { backends: list, options: { affinity: 'client' } }), 'ipv4', self).targets;
 
   it.each([3, 20, 200])('moves only the clients of the one of %i backends that leaves', (count) => {
@@ -59,7 +60,7 @@ describe('affinity', () => {
 });
 
 it('each of 1,000 backends has one slot, and few slots change when one leaves', () => {
-  const slots = (list: OverlayBackend[]) => slotsOf(service(0, { backends: list }), 'ipv4', 'h1');
+  const slots = (list: SharedBackend[]) => slotsOf(service(0, { backends: list }), 'ipv4', 'h1');
   const [before, after] = [slots(backends(1_000)), slots(backends(1_000).slice(1))];
   expect(after.targets.toSorted()).toEqual(after.serving.toSorted());
   expect(after.targets.filter((each, at) => each !== before.targets[at]).length).toBeLessThan(50);

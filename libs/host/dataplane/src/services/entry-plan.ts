@@ -3,10 +3,10 @@
 
 import { address, addressBytes, addressFromBytes, formatAddress, withoutPrefix } from '@skein/ip';
 import type { Family, PortRange } from '@skein/kernel';
-import { bindingNumber } from '@skein/share';
+import { bindingNumber, type SharedPort } from '@skein/share';
 import { canonical } from '../address-text';
 import { hash32 } from '../names';
-import type { OverlayNetwork, OverlayPort, OverlayService } from '../share';
+import type { OverlayNetwork, OverlayService } from '../share';
 import { entryRanges, familiesOf, familyOfAddress } from '../uplink-plan';
 
 export const anyAddress = { ipv4: '0.0.0.0', ipv6: '::' } as const;
@@ -29,7 +29,7 @@ export function entriesOf(network: OverlayNetwork, service: OverlayService, self
   return entriesOfPorts(network, service.ports);
 }
 
-export function entriesOfPorts(network: OverlayNetwork, ports: readonly OverlayPort[]): Entry[] {
+export function entriesOfPorts(network: OverlayNetwork, ports: readonly SharedPort[]): Entry[] {
   const families = familiesOf(network);
   return ports.flatMap((port) =>
     families.flatMap((family): Entry[] => {
@@ -43,7 +43,7 @@ export function entriesOfPorts(network: OverlayNetwork, ports: readonly OverlayP
 }
 
 /** The last 17 bits are protocol and port. Those before them tell the addresses of the host apart; the registry refuses two that they don't. */
-function entryAddress(family: Family, bound: string, { protocol, port }: OverlayPort): string {
+function entryAddress(family: Family, bound: string, { protocol, port }: SharedPort): string {
   const bytes = Uint8Array.from(addressBytes(address(withoutPrefix(entryRanges[family]))));
   const view = new DataView(bytes.buffer);
   const ofPort = (protocol === 'udp' ? 0x1_0000 : 0) + port;

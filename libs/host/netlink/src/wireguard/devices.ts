@@ -63,7 +63,7 @@ export class WireguardDevices {
     if (privateKey === undefined)
       throw new Error(`The private key of ${link.publicKey} is missing`);
     const key = keyIn(privateKey);
-    const underlay = this.open(link.underlay ?? hostNetns);
+    using underlay = this.open(link.underlay ?? hostNetns);
     if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
     const remove = async (): Promise<void> => {
       await this.stopPrograms([link.name]);
@@ -80,8 +80,6 @@ export class WireguardDevices {
     } catch (thrown) {
       await remove();
       throw thrown;
-    } finally {
-      underlay.close();
     }
   }
 

@@ -70,37 +70,29 @@ export class ModuleControl implements Control {
     private readonly device: string,
   ) {}
 
-  get(): Promise<DeviceState> {
-    return this.#ask(WG_CMD.GET_DEVICE, async (socket, request) => {
-      const messages = await socket.list(request(), parseDevice);
-      const peers = new Map<string, PeerState>();
-      // A peer with many addresses continues in the next message.
-      for (const peer of messages.flatMap((each) => each.peers)) {
-        const begun = peers.get(peer.publicKey);
-        if (begun === undefined) peers.set(peer.publicKey, peer);
-        else begun.allowed.push(...peer.allowed);
-      }
-      return { publicKey: '', port: 0, ...messages[0], peers: [...peers.values()] };
-    });
+  async get(): Promise<DeviceState> {
+    using socket = this.namespace.openSocket(NETLINK.GENERIC);
+    const messages = await socket.list(this.#request(socket, WG_CMD.GET_DEVICE), parseDevice);
+    const peers = new Map<string, PeerState>();
+    // A peer with many addresses continues in the next message.
+    for (const peer of messages.flatMap((each) => each.peers)) {
+      const begun = peers.getOrInsert(peer.publicKey, peer);
+      if (begun !== peer) begun.allowed.push(...peer.allowed);
+    }
+    return { publicKey: '', port: 0, ...messages[0], peers: [...peers.values()] };
   }
 
-  set(settings: DeviceSettings): Promise<void> {
-    return this.#ask(WG_CMD.SET_DEVICE, async (socket, request) => {
-      // One at a time, since together they may exceed the socket's buffer.
-      for (const attributes of messagesOf(settings)) socket.run(request(...attributes));
-    });
+  async set(settings: DeviceSettings): Promise<void> {
+    using socket = this.namespace.openSocket(NETLINK.GENERIC);
+    const { type, parts } = this.#request(socket, WG_CMD.SET_DEVICE);
+    // One at a time, since together they may exceed the socket's buffer.
+    for (const more of messagesOf(settings)) socket.run({ type, parts: [...parts, ...more] });
   }
 
-  #ask<T>(
-    command: number,
-    work: (socket: NetlinkSocket, request: (...attributes: Buffer[]) => Request) => Promise<T>,
-  ): Promise<T> {
-    return this.namespace.withSocket(NETLINK.GENERIC, async (socket) => {
-      const type = moduleFamily(socket);
-      if (type === undefined) throw new Error('The kernel lacks the module wireguard');
-      const head = [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)];
-      return work(socket, (...attributes) => ({ type, parts: [...head, ...attributes] }));
-    });
+  #request(socket: NetlinkSocket, command: number): Request {
+    const type = moduleFamily(socket);
+    if (type === undefined) throw new Error('The kernel lacks the module wireguard');
+    return { type, parts: [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)] };
   }
 }
 

@@ -4,9 +4,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { tryOr } from '@skein/basics';
+import { succeeds, tryOr } from '@skein/basics';
 import { readOwnFile } from '@skein/machine';
-import { numberAt, struct } from '../codec';
+import { numberAt, SOCK, struct } from '../codec';
 import { openSocket, type Libc } from '../libc';
 import type { OpenNamespace } from '../open-namespace';
 import { answerLimitMs } from './program-control';
@@ -18,7 +18,6 @@ const pollMs = 2;
 
 // From the Linux headers.
 const AF_UNIX = 1;
-const SOCK_STREAM = 1;
 const SOL_SOCKET = 1;
 const SO_PEERCRED = 17;
 const FIOCLEX = 0x5451;
@@ -63,11 +62,8 @@ export async function stopProgram(libc: Libc, name: string): Promise<void> {
   const pid = processOf(libc, name);
   // 0: it is in another process namespace.
   if (pid !== undefined && pid > 0) {
-    try {
-      process.kill(pid, 'SIGKILL');
-    } catch {
-      // It has just ended.
-    }
+    // It may have just ended.
+    succeeds(() => process.kill(pid, 'SIGKILL'));
     await until('end', () => hasEnded(pid));
   }
   rmSync(socketOf(name), { force: true });
@@ -83,7 +79,7 @@ export async function until(verb: string, isDone: () => boolean | Promise<boolea
 
 /** The process that listens on the socket, even if it hangs. */
 function processOf(libc: Libc, name: string): number | undefined {
-  const socket = openSocket(libc, AF_UNIX, SOCK_STREAM);
+  const socket = openSocket(libc, AF_UNIX, SOCK.STREAM);
   try {
     const address = Buffer.concat([struct([2, AF_UNIX]), Buffer.from(`${socketOf(name)}\0`)]);
     if (libc.connect(socket, address, address.length) < 0) return undefined;

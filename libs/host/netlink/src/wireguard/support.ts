@@ -21,12 +21,8 @@ export async function wireguardSupport(): Promise<WireguardSupport> {
 }
 
 async function askForModule(): Promise<boolean> {
-  const socket = new NetlinkSocket(await loadLibc(), NETLINK.GENERIC);
-  try {
-    return moduleFamily(socket) !== undefined;
-  } finally {
-    socket.close();
-  }
+  using socket = new NetlinkSocket(await loadLibc(), NETLINK.GENERIC);
+  return moduleFamily(socket) !== undefined;
 }
 
 export function programPath(): string | undefined {
