@@ -9,44 +9,36 @@ import {
 } from '@skein/contracts';
 import type { z } from 'zod';
 import { silentLogger, type Logger } from './logger';
-import type { ConversationObserver, Observed } from './observer';
+import { nameOf, type ConversationObserver } from './observer';
 import { Requester, type RequestOptions } from './requester';
 import { ServiceEndpoints, type ServeOptions } from './service-endpoints';
-import type { Handler, Serving } from './serving';
-import type { ServiceListing } from './settings';
+import type { Common, Handler, Serving } from './serving';
+import type { NatsSettings, ServiceListing } from './settings';
 import { logHandlerFault, subscribeGuarded, type Subscription } from './subscription';
-import type { Traced, Tracing } from './tracing';
-import type { Transport } from './transport';
+import type { Tracing } from './tracing';
+import type { Message, Transport } from './transport';
 import { parseBody } from './validation';
 import { decodeJson, encodeJson } from './wire';
 
 export type EventHandler<Body> = (body: Body, subject: string) => void | Promise<void>;
 export type BytesHandler = (data: Uint8Array, subject: string) => void;
 
-export interface ConversationOptions {
+export interface ConversationOptions extends Pick<NatsSettings, 'checkReplies' | 'listing'> {
   readonly logger?: Logger;
-  /** For debugging: validates replies and events before they are sent. */
-  readonly checkReplies?: boolean | undefined;
-  /** Description of this process's services in NATS' services protocol. */
-  readonly listing?: ServiceListing | undefined;
 }
 
 export class Conversations {
   protected readonly logger: Logger;
   protected readonly services: ServiceEndpoints[] = [];
-  readonly #transport: Transport;
-  readonly #checkReplies: boolean;
+  readonly #common: Common;
   readonly #listing: ServiceListing;
   readonly #requester: Requester;
-  readonly #observed: Observed = { by: undefined };
-  readonly #traced: Traced = { by: undefined };
 
   constructor(transport: Transport, options: ConversationOptions = {}) {
-    this.#transport = transport;
     this.logger = options.logger ?? silentLogger;
-    this.#checkReplies = options.checkReplies ?? false;
+    this.#common = { transport, logger: this.logger, checkReplies: options.checkReplies ?? false };
     this.#listing = options.listing ?? { version: '0.0.0', description: '' };
-    this.#requester = new Requester(transport, this.#traced);
+    this.#requester = new Requester(transport, this.#common);
   }
 
   /** Sends a request and returns the reply, or throws a SkeinError. */
@@ -56,29 +48,29 @@ export class Conversations {
     options: RequestOptions = {},
   ): Promise<ReplyOf<C>> {
     const asked = this.#requester.request(contract, body, options);
-    return this.#observed.by === undefined ? asked : this.#timed(contract, asked);
+    return this.#common.observer === undefined ? asked : this.#timed(contract, asked);
   }
 
   /** Reports each request to the observer, which replaces the previous one. */
   observe(observer: ConversationObserver | undefined): void {
-    this.#observed.by = observer;
+    this.#common.observer = observer;
   }
 
   /** Traces requests from now on. Replaces the previous tracing. */
   follow(tracing: Tracing | undefined): void {
-    this.#traced.by = tracing;
+    this.#common.tracing = tracing;
   }
 
   /** For spans of a request that are not messages. */
   get tracing(): Tracing | undefined {
-    return this.#traced.by;
+    return this.#common.tracing;
   }
 
-  async #timed<Reply>({ service, verb }: Contract, asked: Promise<Reply>): Promise<Reply> {
-    const { time } = this.#transport;
+  async #timed<Reply>(contract: Contract, asked: Promise<Reply>): Promise<Reply> {
+    const { time } = this.#common.transport;
     const startedAt = time.monotonicMs();
     const report = (code: string): void =>
-      this.#observed.by?.asked(`${service}.${verb}`, time.monotonicMs() - startedAt, code);
+      this.#common.observer?.asked(nameOf(contract), time.monotonicMs() - startedAt, code);
     try {
       const reply = await asked;
       report('ok');
@@ -90,7 +82,7 @@ export class Conversations {
   }
 
   publishEvent<E extends EventContract>(event: E, body: z.input<E['body']>): void {
-    if (this.#checkReplies) parseBody(event.body, body, `Event ${event.noun}.${event.verb}`);
+    if (this.#common.checkReplies) parseBody(event.body, body, `Event ${event.noun}.${event.verb}`);
     this.publishBytes(event.subjectOf(body), encodeJson(body));
   }
 
@@ -132,34 +124,20 @@ export class Conversations {
   listService(name: string): ServiceEndpoints {
     const known = this.services.find(({ definition }) => definition.name === name);
     if (known !== undefined) return known;
-    const options = {
-      logger: this.logger,
-      checkReplies: this.#checkReplies,
-      observed: this.#observed,
-      traced: this.#traced,
-    };
-    const service = new ServiceEndpoints(this.#transport, { name, ...this.#listing }, options);
+    const service = new ServiceEndpoints(this.#common, { name, ...this.#listing });
     this.services.push(service);
     return service;
   }
 
   /** Best effort: messages are lost while the connection is down. */
   publishBytes(subject: string, data: Uint8Array): void {
-    const transport = this.#transport;
+    const { transport } = this.#common;
     if (transport.isConnected() && !transport.isClosed()) transport.publish(subject, data);
   }
 
-  subscribeBytes(
-    subject: string,
-    handler: BytesHandler,
-    options: { readonly queue?: string | undefined } = {},
-  ): Subscription {
-    return subscribeGuarded(
-      this.#transport,
-      subject,
-      (message) => handler(message.data, message.subject),
-      { queue: options.queue, logger: this.logger },
-    );
+  subscribeBytes(subject: string, handler: BytesHandler): Subscription {
+    const handle = (message: Message): void => handler(message.data, message.subject);
+    return subscribeGuarded(this.#common.transport, subject, handle, { logger: this.logger });
   }
 }
 

@@ -1,13 +1,5 @@
 // Request counts of one endpoint, in the format of NATS' services protocol. The latency includes sending the reply.
 
-export interface EndpointCounts {
-  readonly num_requests: number;
-  readonly num_errors: number;
-  readonly last_error: string;
-  readonly processing_time: number;
-  readonly average_processing_time: number;
-}
-
 export class EndpointStats {
   #requests = 0;
   #errors = 0;
@@ -23,7 +15,7 @@ export class EndpointStats {
   }
 
   /** Times are in nanoseconds, as the protocol requires. */
-  counts(): EndpointCounts {
+  counts(): object {
     const nanoseconds = Math.round(this.#processingMs * 1e6);
     return {
       num_requests: this.#requests,

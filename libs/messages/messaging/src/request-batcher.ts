@@ -55,9 +55,7 @@ export class RequestBatcher<C extends Contract> {
   /** Requests of one lane may share a message, which is answered when all of them are finished. */
   request(lane: string, request: BatchedRequest<C>): Promise<ReplyOf<C>> {
     return new Promise((resolve, reject) => {
-      const known = this.#lanes.get(lane);
-      const found = known ?? { queue: [], inFlight: 0, isScheduled: false };
-      if (known === undefined) this.#lanes.set(lane, found);
+      const found = this.#lanes.getOrInsert(lane, { queue: [], inFlight: 0, isScheduled: false });
       const characters = JSON.stringify(request.body).length;
       // V8 is ten times slower if fields follow the spread.
       found.queue.push({ characters, resolve, reject, ...request });

@@ -41,11 +41,7 @@ it('accepts a late result of an attempt that counted as lost, but not a late err
         ? Promise.resolve(message({}, unknown))
         : new Promise<Message>((resolve) => sent.push(resolve)),
   } as unknown as Transport;
-  const asked = new Requester(transport, { by: undefined }).request(
-    contract,
-    {},
-    { retryUnavailable: true },
-  );
+  const asked = new Requester(transport, {}).request(contract, {}, { retryUnavailable: true });
   while (sent.length < 3) await jest.advanceTimersByTimeAsync(10);
   const refusal = errorReply(new SkeinError('not_leader', 'Replaced'), 'r');
   sent[0]?.({ ...message({}), ...refusal });

@@ -15,8 +15,9 @@ import {
 import { elapsed } from '@skein/basics';
 import { Deadline } from './deadline';
 import { onceLost } from './lost-requests';
+import { nameOf } from './observer';
 import type { RequestContext } from './request-context';
-import { until, type Traced } from './tracing';
+import { until, type Tracing } from './tracing';
 import type { Message, Transport } from './transport';
 import {
   checkBodySize,
@@ -52,19 +53,15 @@ export interface RequestOptions {
   readonly onRepeat?: (() => void) | undefined;
 }
 
-interface Outgoing {
+interface Outgoing extends Pick<RequestOptions, 'alsoFor' | 'forUser' | 'author' | 'onRepeat'> {
   readonly contract: Contract;
   readonly subject: string;
   readonly data: Uint8Array;
   readonly deadline: Deadline;
   readonly requestId: string;
-  readonly alsoFor: readonly string[] | undefined;
-  readonly forUser: boolean | undefined;
-  readonly author: Author | undefined;
   traceparent: string | undefined;
   /** Whether to send the request again if the server that received it has exited. */
   readonly mayRepeat: boolean;
-  readonly onRepeat: (() => void) | undefined;
   /** Attempts that count as lost. A reply that still arrives is used. */
   readonly lost: Promise<Message>[];
 }
@@ -96,7 +93,7 @@ class Lost extends Error {}
 export class Requester {
   constructor(
     private readonly transport: Transport,
-    private readonly traced: Traced,
+    private readonly traced: { readonly tracing?: Tracing | undefined },
   ) {}
 
   async request<C extends Contract>(
@@ -130,9 +127,8 @@ export class Requester {
   /** If the request is traced, runs all its attempts as a span of the request for which it is made. */
   #asSpan(outgoing: Outgoing, ask: () => Promise<unknown>): Promise<unknown> {
     const { contract, requestId, alsoFor = [] } = outgoing;
-    const name = `${contract.service}.${contract.verb}`;
     const requestIds = [requestId, ...alsoFor];
-    const part = this.traced.by?.begin({ kind: 'asked', name, requestIds });
+    const part = this.traced.tracing?.begin({ kind: 'asked', name: nameOf(contract), requestIds });
     if (part === undefined) return ask();
     outgoing.traceparent = part.traceparent;
     return until(part, ask);
@@ -229,11 +225,7 @@ export class Requester {
 
 function failureOf({ contract, subject, requestId }: Outgoing, cause: unknown): SkeinError {
   if (cause instanceof errors.RequestError && cause.isNoResponders()) {
-    return new NoReceiver(
-      subject,
-      `No service responds to '${contract.service}.${contract.verb}'`,
-      cause,
-    );
+    return new NoReceiver(subject, `No service responds to '${nameOf(contract)}'`, cause);
   }
   const root = cause instanceof Error && cause.cause !== undefined ? cause.cause : cause;
   if (root instanceof errors.PermissionViolationError) {

@@ -1,20 +1,18 @@
 // A service with its contracts. Subjects are subscribed and unsubscribed at run time, for example when a replica becomes leader or an actor
 // active. The service and its endpoints stay listed. All instances of a contract are reported as one endpoint.
 
-import { subjectPrefix, type Contract } from '@skein/contracts';
+import type { Contract } from '@skein/contracts';
 import { EndpointStats } from './endpoint-stats';
-import type { Logger } from './logger';
-import type { Observed } from './observer';
+import { report, type ReportedService, type ServiceDefinition } from './service-protocol';
 import {
-  report,
-  type ReportedEndpoint,
-  type ReportedService,
-  type ServiceDefinition,
-} from './service-protocol';
-import { defaultMaxPending, ServedSubject, type Handler, type Serving } from './serving';
+  defaultMaxPending,
+  ServedSubject,
+  type Common,
+  type Endpoint,
+  type Handler,
+  type Serving,
+} from './serving';
 import type { Subscription } from './subscription';
-import type { Traced } from './tracing';
-import type { Transport } from './transport';
 
 export interface ServeOptions {
   /** Required if and only if each instance serves the contract separately. */
@@ -27,15 +25,7 @@ export interface ServeOptions {
 
 export const defaultQueue = 'q';
 
-interface Endpoint {
-  readonly contract: Contract;
-  readonly queue: string | undefined;
-  readonly stats: EndpointStats;
-  readonly subjects: Map<string, Serving>;
-}
-
 export class ServiceEndpoints implements ReportedService {
-  readonly definition: ServiceDefinition;
   readonly id: string;
   readonly started: string;
   readonly #endpoints = new Map<Contract, Endpoint>();
@@ -43,21 +33,15 @@ export class ServiceEndpoints implements ReportedService {
   #stopped: Promise<void> | undefined;
 
   constructor(
-    private readonly transport: Transport,
-    definition: ServiceDefinition,
-    private readonly shared: {
-      readonly logger: Logger;
-      readonly checkReplies: boolean;
-      readonly observed: Observed;
-      readonly traced: Traced;
-    },
+    private readonly common: Common,
+    readonly definition: ServiceDefinition,
   ) {
     if (!/^[-\w]+$/.test(definition.name))
       throw new Error(`invalid service name '${definition.name}'`);
-    this.definition = definition;
+    const { transport, logger } = common;
     this.id = definition.instanceId ?? transport.newId();
     this.started = new Date(transport.time.wallMs()).toISOString();
-    this.#reporting = report(transport, this, shared.logger);
+    this.#reporting = report(transport, this, logger);
   }
 
   serve<C extends Contract>(contract: C, handler: Handler<C>, options: ServeOptions = {}): Serving {
@@ -65,39 +49,18 @@ export class ServiceEndpoints implements ReportedService {
     const subject = contract.servedSubject(options.instance);
     const endpoint = this.list(contract, options.queue);
     if (endpoint.subjects.has(subject)) throw new Error(`'${subject}' is already served`);
-    const served = new ServedSubject({
-      ...this.shared,
-      transport: this.transport,
-      contract,
-      subject,
-      queue: endpoint.queue,
-      maxPending: options.maxPending ?? defaultMaxPending,
-      stats: endpoint.stats,
-      handler,
-    });
-    const serving: Serving = {
-      get pending() {
-        return served.pending;
-      },
-      stop: () => {
-        if (endpoint.subjects.get(subject) === serving) endpoint.subjects.delete(subject);
-        return served.stop();
-      },
-    };
-    endpoint.subjects.set(subject, serving);
-    return serving;
+    const { maxPending = defaultMaxPending } = options;
+    return new ServedSubject(this.common, endpoint, { subject, handler, maxPending });
   }
 
   /** Adds the contract to the listed endpoints. Its counts continue when it is served again. */
   list(contract: Contract, queue: ServeOptions['queue'] = defaultQueue): Endpoint {
-    const endpoint = this.#endpoints.get(contract) ?? {
+    return this.#endpoints.getOrInsertComputed(contract, () => ({
       contract,
       queue: queue ?? undefined,
       stats: new EndpointStats(),
-      subjects: new Map<string, Serving>(),
-    };
-    this.#endpoints.set(contract, endpoint);
-    return endpoint;
+      subjects: new Map(),
+    }));
   }
 
   /** Number of received requests without a reply. */
@@ -105,13 +68,8 @@ export class ServiceEndpoints implements ReportedService {
     return this.#servings().reduce((sum, { pending }) => sum + pending, 0);
   }
 
-  endpoints(): ReportedEndpoint[] {
-    return [...this.#endpoints.values()].map(({ contract, queue, stats, subjects }) => ({
-      contract,
-      queue,
-      counts: stats.counts(),
-      subject: reportedSubject(contract, [...subjects.keys()]),
-    }));
+  endpoints(): Endpoint[] {
+    return [...this.#endpoints.values()];
   }
 
   /** Unsubscribes from all subjects, answers the received requests, and removes the service from the list. */
@@ -126,14 +84,6 @@ export class ServiceEndpoints implements ReportedService {
   }
 
   #servings(): Serving[] {
-    return [...this.#endpoints.values()].flatMap(({ subjects }) => [...subjects.values()]);
+    return this.endpoints().flatMap(({ subjects }) => [...subjects.values()]);
   }
-}
-
-/** The subject itself, or a pattern that covers all instances of the contract. */
-function reportedSubject(contract: Contract, subjects: readonly string[]): string {
-  if (contract.perInstance !== true) return contract.servedSubject();
-  const [only] = subjects;
-  if (subjects.length === 1 && only !== undefined) return only;
-  return `${subjectPrefix}.${contract.service}.*.${contract.verb}`;
 }

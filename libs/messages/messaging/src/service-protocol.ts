@@ -4,10 +4,10 @@
 // `@nats-io/services` is not used for two reasons: closing one subscription stops its whole service, so a leader could not stop serving its
 // subjects, and it does not measure asynchronous handlers. Its client checks these answers in test/messaging.
 
-import { isInbox, type Contract } from '@skein/contracts';
+import { isInbox, subjectPrefix, type Contract } from '@skein/contracts';
 import * as z from 'zod';
-import type { EndpointCounts } from './endpoint-stats';
 import type { Logger } from './logger';
+import type { Endpoint } from './serving';
 import type { ServiceListing } from './settings';
 import { subscribeRequests, type Subscription } from './subscription';
 import type { Message, Transport } from './transport';
@@ -18,18 +18,11 @@ export interface ServiceDefinition extends ServiceListing {
   readonly name: string;
 }
 
-export interface ReportedEndpoint {
-  readonly contract: Contract;
-  readonly subject: string;
-  readonly queue: string | undefined;
-  readonly counts: EndpointCounts;
-}
-
 export interface ReportedService {
   readonly definition: ServiceDefinition;
   readonly id: string;
   readonly started: string;
-  endpoints(): readonly ReportedEndpoint[];
+  endpoints(): readonly Endpoint[];
 }
 
 type Verb = 'PING' | 'INFO' | 'STATS';
@@ -74,10 +67,7 @@ function info(service: ReportedService, limit: number): Uint8Array {
     encodeJson({
       ...identity(service, 'info'),
       description: service.definition.description,
-      endpoints: service.endpoints().map(({ contract, subject, queue }) => ({
-        name: contract.verb,
-        subject,
-        queue_group: queue ?? '',
+      endpoints: listed(service, ({ contract }) => ({
         metadata: {
           description: contract.description,
           ...(withSchemas ? schemasOf(contract) : {}),
@@ -92,27 +82,35 @@ function stats(service: ReportedService): object {
   return {
     ...identity(service, 'stats'),
     started: service.started,
-    endpoints: service.endpoints().map(({ contract, subject, queue, counts }) => ({
-      name: contract.verb,
-      subject,
-      queue_group: queue ?? '',
-      ...counts,
-    })),
+    endpoints: listed(service, ({ stats }) => stats.counts()),
   };
+}
+
+function listed(service: ReportedService, more: (endpoint: Endpoint) => object): object[] {
+  return service.endpoints().map((endpoint) => ({
+    name: endpoint.contract.verb,
+    subject: reportedSubject(endpoint),
+    queue_group: endpoint.queue ?? '',
+    ...more(endpoint),
+  }));
+}
+
+/** The subject itself, or a pattern that covers all instances of the contract. */
+function reportedSubject({ contract, subjects }: Endpoint): string {
+  if (contract.perInstance !== true) return contract.servedSubject();
+  const [only] = subjects.keys();
+  if (subjects.size === 1 && only !== undefined) return only;
+  return `${subjectPrefix}.${contract.service}.*.${contract.verb}`;
 }
 
 const schemas = new WeakMap<Contract, Record<string, string>>();
 
 /** The JSON schemas of a contract, which are made once. */
 export function schemasOf(contract: Contract): Record<string, string> {
-  const known = schemas.get(contract);
-  if (known !== undefined) return known;
   const text = (schema: z.ZodType, io: 'input' | 'output'): string =>
     JSON.stringify(z.toJSONSchema(schema, { io, unrepresentable: 'any' }));
-  const made = {
+  return schemas.getOrInsertComputed(contract, () => ({
     'schema.request': text(contract.request, 'input'),
     'schema.reply': text(contract.reply, 'output'),
-  };
-  schemas.set(contract, made);
-  return made;
+  }));
 }

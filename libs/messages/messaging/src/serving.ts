@@ -16,9 +16,9 @@ import { Deadline } from './deadline';
 import type { EndpointStats } from './endpoint-stats';
 import type { Logger } from './logger';
 import { PendingRequests } from './lost-requests';
-import type { Observed } from './observer';
+import { nameOf, type ConversationObserver } from './observer';
 import type { RequestContext } from './request-context';
-import { outcomeOf, traceparentHeader, type Part, type Traced } from './tracing';
+import { outcomeOf, traceparentHeader, type Part, type Tracing } from './tracing';
 import { subscribeRequests, type Subscription } from './subscription';
 import type { Message, Transport } from './transport';
 import { parseBody } from './validation';
@@ -55,20 +55,24 @@ export interface Serving {
 export const defaultMaxPending = 1_024;
 const maxRequestIdLength = 128;
 
-export interface ServedSubjectOptions<C extends Contract> {
+/** What all subjects of a process share. The observer and the tracing are replaced at run time. */
+export interface Common {
   readonly transport: Transport;
   readonly logger: Logger;
-  readonly contract: C;
-  readonly subject: string;
-  readonly queue: string | undefined;
-  readonly maxPending: number;
   readonly checkReplies: boolean;
-  readonly stats: EndpointStats;
-  readonly observed: Observed;
-  readonly traced: Traced;
-  readonly handler: Handler<C>;
+  observer?: ConversationObserver | undefined;
+  tracing?: Tracing | undefined;
 }
 
+/** A contract of a service, and the subjects on which it is served now. */
+export interface Endpoint {
+  readonly contract: Contract;
+  readonly queue: string | undefined;
+  readonly stats: EndpointStats;
+  readonly subjects: Map<string, Serving>;
+}
+
+/** Is among the subjects of its endpoint until it is stopped. */
 export class ServedSubject<C extends Contract> implements Serving {
   readonly #subscription: Subscription;
   readonly #pendingRequests = new PendingRequests();
@@ -76,17 +80,19 @@ export class ServedSubject<C extends Contract> implements Serving {
   #idle: (() => void) | undefined;
   #stopped: Promise<void> | undefined;
 
-  constructor(private readonly options: ServedSubjectOptions<C>) {
-    this.#subscription = subscribeRequests(
-      options.transport,
-      options.subject,
-      (message) => this.#take(message),
-      {
-        queue: options.queue,
-        logger: options.logger,
-        mayReplyTo: (reply, subject) => isSendersInbox(options.contract, subject, reply),
-      },
-    );
+  constructor(
+    private readonly common: Common,
+    private readonly endpoint: Endpoint,
+    private readonly served: { subject: string; handler: Handler<C>; maxPending: number },
+  ) {
+    const { transport, logger } = common;
+    const take = (message: Message): void => this.#take(message);
+    this.#subscription = subscribeRequests(transport, served.subject, take, {
+      queue: endpoint.queue,
+      logger,
+      mayReplyTo: (reply, subject) => isSendersInbox(endpoint.contract, subject, reply),
+    });
+    endpoint.subjects.set(served.subject, this);
   }
 
   get pending(): number {
@@ -99,6 +105,7 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   async #drain(): Promise<void> {
+    this.endpoint.subjects.delete(this.served.subject);
     await this.#subscription.drain();
     if (this.#pending > 0) await new Promise<void>((resolve) => (this.#idle = resolve));
   }
@@ -106,33 +113,34 @@ export class ServedSubject<C extends Contract> implements Serving {
   #take(message: Message): void {
     const state = this.#pendingRequests.answerTo(message);
     if (state === undefined) void this.#serve(message);
-    else this.#respond(message, new Uint8Array(), state);
+    else this.#respond(message, { data: new Uint8Array(), headers: state });
   }
 
   async #serve(message: Message): Promise<void> {
-    const { time } = this.options.transport;
-    const startedAt = time.monotonicMs();
+    const { transport, checkReplies } = this.common;
+    const { contract } = this.endpoint;
+    const startedAt = transport.time.monotonicMs();
     const answered = this.#pendingRequests.add(message);
-    const requestId = requestIdOf(message) ?? this.options.transport.newId();
+    const requestId = requestIdOf(message) ?? transport.newId();
     const part = this.#trace(message, requestId);
     this.#pending += 1;
     try {
       const answer = this.#answer(message, requestId);
       const reply = answer instanceof Promise ? await answer : answer;
-      const encoded = this.#encode(reply);
-      const limit = this.#replyLimit();
-      const { data, headers }: Encoded =
-        encoded.length <= limit
-          ? { data: encoded }
-          : await compressTo(limit, encoded, message.headers);
-      this.#respond(message, data, headers);
-      this.#logReply(message, requestId, time.monotonicMs() - startedAt);
+      if (checkReplies) checkReply(contract, reply);
+      const encoded = encodeBody(contract, reply);
+      const limit = transport.maxPayloadBytes - headerRoomBytes;
+      const fits = encoded.length <= limit;
+      this.#respond(
+        message,
+        fits ? { data: encoded } : await compressTo(limit, encoded, message.headers),
+      );
+      this.#logReply(message, requestId, startedAt);
       part?.end({ code: 'ok' });
     } catch (thrown) {
       const error = this.#expected(thrown, requestId);
-      const { data, headers } = errorReply(error, requestId);
-      this.#respond(message, data, headers);
-      this.#logReply(message, requestId, time.monotonicMs() - startedAt, error);
+      this.#respond(message, errorReply(error, requestId));
+      this.#logReply(message, requestId, startedAt, error);
       part?.end(outcomeOf(error));
     } finally {
       answered();
@@ -142,7 +150,8 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   #answer(message: Message, requestId: string): Promise<ReplyOf<C>> | ReplyOf<C> {
-    const { contract, maxPending, handler } = this.options;
+    const { contract } = this.endpoint;
+    const { maxPending, handler } = this.served;
     if (this.#pending > maxPending) {
       throw new SkeinError('overloaded', 'Too many pending requests', {
         facts: { pending: maxPending },
@@ -155,10 +164,9 @@ export class ServedSubject<C extends Contract> implements Serving {
     const body = decodeBody(contract, message.data);
     const request = parseBody(contract.request, body, 'The request') as ParsedRequestOf<C>;
     checkSender(contract, request, message.subject);
-    const { transport, traced } = this.options;
+    const { transport, tracing } = this.common;
     const deadline = Deadline.after(timeoutMs, () => transport.time.monotonicMs());
     const { subject, reply: replyTo } = message;
-    const tracing = traced.by;
     const forUser = isForUser(message);
     const isRepeated = message.headers?.has(repeatedHeader) ?? false;
     const about = { requestId, ...alsoForOf(message), deadline, subject };
@@ -169,23 +177,23 @@ export class ServedSubject<C extends Contract> implements Serving {
 
   /** Traces the request only if the message contains trace headers. Periodic messages such as heartbeats and watches have none. */
   #trace(message: Message, requestId: string): Part | undefined {
-    const { contract, traced } = this.options;
-    const traceparent = message.headers?.get(traceparentHeader);
-    if (traced.by === undefined || traceparent === undefined || traceparent === '') {
-      return undefined;
-    }
+    const { tracing } = this.common;
+    const traceparent = message.headers?.get(traceparentHeader) ?? '';
+    if (tracing === undefined || traceparent === '') return undefined;
     const { alsoFor = [] } = alsoForOf(message);
-    const name = `${contract.service}.${contract.verb}`;
+    const name = nameOf(this.endpoint.contract);
     const requestIds = [requestId, ...alsoFor];
-    return traced.by.begin({ kind: 'served', name, requestIds, traceparent });
+    return tracing.begin({ kind: 'served', name, requestIds, traceparent });
   }
 
   /** Logs the reply under the id of its request. */
-  #logReply(message: Message, requestId: string, elapsedMs: number, error?: SkeinError): void {
+  #logReply(message: Message, requestId: string, startedAt: number, error?: SkeinError): void {
     const { subject } = message;
-    const { stats, logger, observed, contract } = this.options;
+    const { transport, logger, observer } = this.common;
+    const { stats, contract } = this.endpoint;
+    const elapsedMs = transport.time.monotonicMs() - startedAt;
     stats.count(elapsedMs, error && `${error.code}: ${error.message}`);
-    observed.by?.answered(`${contract.service}.${contract.verb}`, elapsedMs, error?.code ?? 'ok');
+    observer?.answered(nameOf(contract), elapsedMs, error?.code ?? 'ok');
     if (logger.isLevelEnabled?.('debug') === false) return;
     const ms = Math.round(elapsedMs * 10) / 10;
     const code = error === undefined ? {} : { code: error.code };
@@ -193,37 +201,20 @@ export class ServedSubject<C extends Contract> implements Serving {
     logger.debug(facts, 'answered');
   }
 
-  #encode(reply: ReplyOf<C>): Uint8Array {
-    const { contract, checkReplies } = this.options;
-    if (checkReplies) checkReply(contract, reply);
-    return encodeBody(contract, reply);
-  }
-
-  #replyLimit(): number {
-    return this.options.transport.maxPayloadBytes - headerRoomBytes;
-  }
-
   #expected(thrown: unknown, requestId: string): SkeinError {
     if (thrown instanceof SkeinError && thrown.code !== 'internal') return thrown;
     const stack = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown);
-    this.options.logger.error(
-      { subject: this.options.subject, requestId, stack },
-      'handler failed',
-    );
+    this.common.logger.error({ subject: this.served.subject, requestId, stack }, 'handler failed');
     return new SkeinError('internal', 'Internal error', { facts: { requestId } });
   }
 
-  #respond(
-    message: Message,
-    data: Uint8Array,
-    headers?: ReturnType<typeof errorReply>['headers'],
-  ): void {
-    if (this.options.transport.isClosed()) return;
+  #respond(message: Message, { data, headers }: Encoded): void {
+    if (this.common.transport.isClosed()) return;
     try {
       message.respond(data, headers === undefined ? undefined : { headers });
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown.message : String(thrown);
-      this.options.logger.failed('send the reply', { subject: message.subject, error }, 'error');
+      this.common.logger.failed('send the reply', { subject: message.subject, error }, 'error');
     }
   }
 }
@@ -272,20 +263,12 @@ function checkSender(contract: Contract, request: unknown, subject: string): voi
   if (speaker === undefined) return;
   const named = speakerOf(speaker, request);
   if (contract.subject(named) === subject) return;
-  throw new SkeinError(
-    'host_mismatch',
-    `Request for '${named}' was sent to the subject of another sender, '${subject}'`,
-    {
-      field: speaker,
-      facts: { subject },
-    },
-  );
+  const message = `Request for '${named}' was sent to the subject of another sender, '${subject}'`;
+  throw new SkeinError('host_mismatch', message, { field: speaker, facts: { subject } });
 }
 
 function checkReply(contract: Contract, reply: unknown): void {
   const parsed = contract.reply.safeParse(reply);
   if (parsed.success) return;
-  throw new Error(
-    `${contract.service}.${contract.verb} returned an invalid reply: ${parsed.error.message}`,
-  );
+  throw new Error(`${nameOf(contract)} returned an invalid reply: ${parsed.error.message}`);
 }

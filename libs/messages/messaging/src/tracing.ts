@@ -41,11 +41,6 @@ export interface Tracing {
   begin(start: PartStart): Part | undefined;
 }
 
-/** The current tracing, if any. */
-export interface Traced {
-  by: Tracing | undefined;
-}
-
 /** The part of a RequestContext that tracing needs. */
 export interface TracedContext {
   /** Sent with every request that is made for this one, and logged by all services. */

@@ -28,9 +28,9 @@ export function parseBody<S extends z.ZodType>(
 
 /** Recursive schemas recurse as deeply as the body is nested, which may exceed the stack. */
 function parse<S extends z.ZodType>(schema: S, body: unknown, what: string) {
-  if (!compiled.has(schema)) compiled.set(schema, z.compile(schema));
+  const fast = compiled.getOrInsertComputed(schema, () => z.compile(schema)) as S;
   try {
-    return (compiled.get(schema) as S).safeParse(body);
+    return fast.safeParse(body);
   } catch (thrown) {
     if (!(thrown instanceof RangeError)) throw thrown;
     throw new SkeinError('invalid_request', `${what}: nested too deeply`, { cause: thrown });

@@ -69,13 +69,8 @@ export function decodeBody({ hasBytes }: Contract, data: Uint8Array): unknown {
 
 export function checkBodySize(bytes: number, limit: number): void {
   if (bytes <= limit) return;
-  throw new SkeinError(
-    'payload_too_large',
-    `The body has ${bytes} bytes, but the limit is ${limit}`,
-    {
-      facts: { bytes, limit },
-    },
-  );
+  const message = `The body has ${bytes} bytes, but the limit is ${limit}`;
+  throw new SkeinError('payload_too_large', message, { facts: { bytes, limit } });
 }
 
 export interface Encoded {
@@ -133,10 +128,7 @@ export function requestHeaders(of: RequestHeaders): MsgHdrs {
   return all;
 }
 
-export function errorReply(
-  error: SkeinError,
-  requestId: string,
-): { data: Uint8Array; headers: MsgHdrs } {
+export function errorReply(error: SkeinError, requestId: string): Required<Encoded> {
   const all = headers();
   all.set(errorCodeHeader, String(errorCodes[error.code].status));
   all.set(errorHeader, error.code);
