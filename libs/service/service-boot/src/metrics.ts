@@ -4,16 +4,14 @@
 import { metricsContracts } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import {
+  conversationMetrics,
   DeferredMeter,
   isServiceName,
   listenForMetrics,
-  measureAnswer,
-  measureAsking,
   openPrometheusMeter,
   silentMeter,
   type Meter,
   type PrometheusMeter,
-  type ServiceName,
 } from '@skein/telemetry';
 import type { CommonConfiguration } from './configuration';
 import type { ServiceLogger } from './logging';
@@ -39,7 +37,8 @@ export async function startMetrics(
   if (!isServiceName(name)) return { meter: silentMeter, close };
   const meter = new DeferredMeter(async () => {
     const opened = await (own?.() ?? openPrometheusMeter(name));
-    measureConversations(name, opened, messenger);
+    opened.gauge('natsConnected', () => (messenger.connected ? 1 : 0));
+    messenger.observe(conversationMetrics(opened, name));
     return opened;
   });
   if (instance !== undefined) {
@@ -53,16 +52,4 @@ export async function startMetrics(
   const listener = await listenForMetrics(await meter.open(), { address, port });
   logger.info({ address, port: listener.port }, 'serving metrics');
   return { meter, close: () => listener.close() };
-}
-
-function measureConversations(
-  name: ServiceName,
-  meter: Meter,
-  messenger: MetricsParts['messenger'],
-): void {
-  meter.gauge('natsConnected', () => (messenger.connected ? 1 : 0));
-  messenger.observe({
-    answered: (contract, ms, code) => measureAnswer(meter, name, { contract, ms, code }),
-    asked: (contract, ms, code) => measureAsking(meter, name, { contract, ms, code }),
-  });
 }

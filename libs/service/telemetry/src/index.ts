@@ -4,7 +4,7 @@ export { endOnCrash, withSources } from './crash-report/crash';
 export { runMain } from './crash-report/run-main';
 export { onlyAgentMetrics } from './metrics/agent-text';
 export { catalog, isServiceName, type ServiceName } from './metrics/catalog';
-export { measureAnswer, measureAsking } from './metrics/conversations';
+export { conversationMetrics } from './metrics/conversations';
 export { DeferredMeter } from './metrics/deferred-meter';
 export { listenForMetrics } from './metrics/listener';
 export { silentMeter, type GaugeReading, type Labels, type Meter } from './metrics/meter';

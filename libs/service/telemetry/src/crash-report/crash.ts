@@ -38,8 +38,8 @@ function readableStack(stack: string, maps: Map<string, SourceMap | undefined>):
     .filter((line) => !/^\s+at .*\bnode:internal\//.test(line))
     .map((line) =>
       line.replace(place, (found, path: string, row: string, column: string) => {
-        if (!maps.has(path)) maps.set(path, mapOf(path));
-        const entry = maps.get(path)?.findEntry(Number(row) - 1, Number(column) - 1);
+        const map = maps.getOrInsertComputed(path, mapOf);
+        const entry = map?.findEntry(Number(row) - 1, Number(column) - 1);
         if (entry === undefined || !('originalSource' in entry)) return found;
         const source = relative('.', resolve(dirname(path), entry.originalSource));
         return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;

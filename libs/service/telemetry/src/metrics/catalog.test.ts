@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { catalog, type Metric, type MetricEntry, type ServiceName } from './catalog';
 import { PrometheusMeter } from './prometheus-meter';
-import { measureAnswer, measureAsking } from './conversations';
+import { conversationMetrics } from './conversations';
 
 const root = new URL('../../../../..', import.meta.url).pathname;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -83,9 +83,9 @@ describe('prometheus meter', () => {
 
   it('records requests as histograms, and reads gauges when they are requested', async () => {
     const meter = new PrometheusMeter('registry');
-    const push = { contract: 'host-agent.program', ms: 20, code: 'ok' };
-    measureAsking(meter, 'registry', push);
-    measureAnswer(meter, 'registry', { contract: 'registry.list-hosts', ms: 1, code: 'ok' });
+    const observer = conversationMetrics(meter, 'registry');
+    observer.asked('host-agent.program', 20, 'ok');
+    observer.answered('registry.list-hosts', 1, 'ok');
     meter.gauge('hosts', () => [[{ state: 'up' }, 3]]);
     meter.gauge('networks', () => Promise.reject(new Error('not now')));
     const text = await meter.text();

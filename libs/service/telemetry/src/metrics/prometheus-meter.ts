@@ -2,13 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import {
-  catalog,
-  durationBuckets,
-  type Metric,
-  type MetricEntry,
-  type ServiceName,
-} from './catalog';
+import { catalog, durationBuckets, type Metric, type ServiceName } from './catalog';
 import type { GaugeReading, Labels, Meter } from './meter';
 
 /** The interval at which prom-client samples the event loop. */
@@ -21,19 +15,10 @@ export class PrometheusMeter implements Meter {
 
   constructor(private readonly service: ServiceName) {
     for (const metric of Object.keys(catalog) as Metric[]) {
-      const entry: MetricEntry = catalog[metric];
-      if (entry.type !== 'histogram' || !entry.services.includes(service)) continue;
-      const { name, help, labels } = entry;
-      this.#histograms.set(
-        metric,
-        new Histogram({
-          name,
-          help,
-          labelNames: [...labels],
-          buckets: durationBuckets,
-          registers: [this.#registry],
-        }),
-      );
+      const { type, services } = catalog[metric];
+      if (type !== 'histogram' || !services.includes(service)) continue;
+      const settings = { ...this.#settingsOf(metric), buckets: durationBuckets };
+      this.#histograms.set(metric, new Histogram(settings));
     }
   }
 
@@ -60,16 +45,12 @@ export class PrometheusMeter implements Meter {
   }
 
   gauge(metric: Metric, read: () => GaugeReading | Promise<GaugeReading>): void {
-    const entry: MetricEntry = catalog[metric];
-    if (entry.type !== 'gauge' || !entry.services.includes(this.service)) {
+    const { type, services, labels } = catalog[metric];
+    if (type !== 'gauge' || !services.includes(this.service)) {
       throw new Error(`${this.service} has no gauge '${metric}'`);
     }
-    const { name, help, labels } = entry;
     new Gauge({
-      name,
-      help,
-      labelNames: [...labels],
-      registers: [this.#registry],
+      ...this.#settingsOf(metric),
       async collect() {
         this.reset();
         const reading = await Promise.resolve()
@@ -79,5 +60,10 @@ export class PrometheusMeter implements Meter {
         else for (const [of, value] of reading) this.set({ ...of }, value);
       },
     });
+  }
+
+  #settingsOf(metric: Metric) {
+    const { name, help, labels } = catalog[metric];
+    return { name, help, labelNames: [...labels], registers: [this.#registry] };
   }
 }

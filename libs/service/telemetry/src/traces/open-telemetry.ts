@@ -21,6 +21,8 @@ import {
   type ReadableSpan,
   type SpanExporter,
 } from '@opentelemetry/sdk-trace';
+import { atMost } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import type { Part, PartKind, PartOutcome, PartStart } from '@skein/messaging';
 import { OpenParts } from './open-parts';
 import { batchSettings, chosenSampler, spanLimits } from './standard-settings';
@@ -84,11 +86,9 @@ export class OpenTelemetry implements Traces {
     };
   }
 
-  async close(): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise<void>((resolve) => (timer = setTimeout(resolve, closeLimitMs)));
-    await Promise.race([this.#provider.shutdown().catch(() => undefined), limit]);
-    clearTimeout(timer);
+  close(): Promise<void> {
+    const shutdown = this.#provider.shutdown().catch(() => undefined);
+    return atMost(systemTime, closeLimitMs, shutdown);
   }
 
   /**
@@ -119,9 +119,7 @@ export class OpenTelemetry implements Traces {
     for (const id of requestIds) {
       const place = this.#openParts.at(id);
       if (place === undefined) continue;
-      const known = traces.get(place.traceId);
-      if (known === undefined) traces.set(place.traceId, { place, requestIds: [id] });
-      else known.requestIds.push(id);
+      traces.getOrInsert(place.traceId, { place, requestIds: [] }).requestIds.push(id);
     }
     return traces;
   }
