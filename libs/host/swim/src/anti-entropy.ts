@@ -5,7 +5,7 @@ import type { SwimCore } from './core';
 import { pushPullPeriodMs } from './formulas';
 import type { Member } from './member';
 import type { PushPullMessage } from './message';
-import { hear, hearSuspect } from './opinions';
+import { hearAlive, hearDead, hearSuspect } from './opinions';
 import { drawSome } from './random';
 
 /** Seeds contacted at the same time. */
@@ -73,17 +73,17 @@ export class AntiEntropy {
     const { name, address, incarnation, state, meta } = remote;
     switch (state) {
       case 'alive':
-        return hear(core, { kind: 'alive', name, address, incarnation, meta });
+        return hearAlive(core, { kind: 'alive', name, address, incarnation, meta });
       case 'suspect':
         if (core.table.get(name) === undefined) {
-          hear(core, { kind: 'alive', name, address, incarnation, meta });
+          hearAlive(core, { kind: 'alive', name, address, incarnation, meta });
         }
         return hearSuspect(core, { kind: 'suspect', name, incarnation, accuser: source });
       case 'dead':
         if (core.table.get(name)?.state === 'dead') return;
         return hearSuspect(core, { kind: 'suspect', name, incarnation, accuser: source });
       case 'left':
-        return hear(core, { kind: 'dead', name, incarnation, accuser: name });
+        return hearDead(core, { kind: 'dead', name, incarnation, accuser: name });
     }
   }
 

@@ -1,14 +1,15 @@
 // The inputs and effects of the SWIM core. The caller carries out the effects.
 
-import type { Member } from './member';
+import type { Member, MemberMeta } from './member';
 import type { SwimMessage } from './message';
 
 /** `now`: monotonic milliseconds, the same clock for all inputs. */
-export type SwimInput =
-  | { readonly kind: 'start'; readonly now: number }
+export type SwimInput = Occurrence & { readonly now: number };
+
+type Occurrence =
+  | { readonly kind: 'start' }
   | {
       readonly kind: 'tick';
-      readonly now: number;
       /**
        * Messages sent now leave late, because the event loop is blocked: each activity sends once more and then waits
        * for a tick that is not blocked. Suspicions still expire. Default false.
@@ -17,18 +18,13 @@ export type SwimInput =
     }
   | {
       readonly kind: 'receive';
-      readonly now: number;
       /** The `ip:port` that sent the messages. Acks are sent there. */
       readonly from: string;
       readonly via: 'datagram' | 'stream';
       readonly messages: readonly SwimMessage[];
     }
-  | { readonly kind: 'join'; readonly now: number; readonly addresses: readonly string[] }
-  | {
-      readonly kind: 'updateTags';
-      readonly now: number;
-      readonly tags: Readonly<Record<string, string>>;
-    };
+  | { readonly kind: 'join'; readonly addresses: readonly string[] }
+  | { readonly kind: 'updateTags'; readonly tags: MemberMeta['tags'] };
 
 /**
  * `datagram`: one packet. `stream`: open a stream, write the messages and pass the response back as `receive`.

@@ -10,7 +10,6 @@ export interface Entry {
 
 export class MemberTable {
   readonly selfName: string;
-  readonly #random: RandomSource;
   readonly #entries = new Map<string, Entry>();
   /**
    * The other members in this round's order. New ones are inserted at random, so that members that join together
@@ -21,9 +20,12 @@ export class MemberTable {
   #live = 0;
   #dead = 0;
 
-  constructor(self: Member, random: RandomSource, now: number) {
+  constructor(
+    self: Member,
+    private readonly random: RandomSource,
+    now: number,
+  ) {
     this.selfName = self.name;
-    this.#random = random;
     this.#entries.set(self.name, { member: self, stateSince: now });
     this.#live = 1;
   }
@@ -73,13 +75,13 @@ export class MemberTable {
     const drawn: Member[] = [];
     // Usually most members are accepted, so a few random picks are cheaper than checking all.
     for (let tries = 4 * count; tries > 0 && drawn.length < count; tries -= 1) {
-      const name = this.#round[drawBelow(this.#random, Math.max(1, this.#round.length))];
+      const name = this.#round[drawBelow(this.random, Math.max(1, this.#round.length))];
       const entry = name === undefined ? undefined : this.#entries.get(name);
       if (entry === undefined || drawn.includes(entry.member)) continue;
       if (accept(entry.member, entry.stateSince)) drawn.push(entry.member);
     }
     if (drawn.length === count) return drawn;
-    return drawSome(this.#random, this.others(accept), count);
+    return drawSome(this.random, this.others(accept), count);
   }
 
   /** Adds or replaces a member. If its state changes, the time in that state starts now. */
@@ -104,7 +106,7 @@ export class MemberTable {
     for (let looks = this.#round.length + 1; looks > 0; looks -= 1) {
       if (this.#next >= this.#round.length) {
         reap();
-        shuffle(this.#random, this.#round);
+        shuffle(this.random, this.#round);
         this.#next = 0;
       }
       const name = this.#round[this.#next];
@@ -127,7 +129,7 @@ export class MemberTable {
   }
 
   #insertIntoRound(name: string): void {
-    const index = drawBelow(this.#random, this.#round.length + 1);
+    const index = drawBelow(this.random, this.#round.length + 1);
     this.#round.splice(index, 0, name);
     // A member inserted before the current position is probed in the next round, so that no other is probed twice.
     if (index < this.#next) this.#next += 1;

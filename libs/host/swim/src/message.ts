@@ -1,6 +1,6 @@
 // The messages between members. `wire/` defines their binary format.
 
-import type { Member, MemberMeta } from './member';
+import type { Member } from './member';
 
 /** Requests an ack from `target`. A member with another name doesn't respond. */
 export interface PingMessage {
@@ -11,11 +11,8 @@ export interface PingMessage {
 }
 
 /** Asks a helper to ping `target` for the sender (indirect probe). */
-export interface PingReqMessage {
+export interface PingReqMessage extends Omit<PingMessage, 'kind'> {
   readonly kind: 'pingReq';
-  readonly seq: number;
-  readonly source: string;
-  readonly target: string;
   readonly targetAddress: string;
 }
 
@@ -30,12 +27,8 @@ export interface NackMessage {
   readonly seq: number;
 }
 
-export interface AliveMessage {
+export interface AliveMessage extends Omit<Member, 'state'> {
   readonly kind: 'alive';
-  readonly name: string;
-  readonly address: string;
-  readonly incarnation: number;
-  readonly meta: MemberMeta;
 }
 
 export interface SuspectMessage {
@@ -46,11 +39,8 @@ export interface SuspectMessage {
 }
 
 /** Declares a member dead. If the member declares it itself (`accuser === name`), it leaves. */
-export interface DeadMessage {
+export interface DeadMessage extends Omit<SuspectMessage, 'kind'> {
   readonly kind: 'dead';
-  readonly name: string;
-  readonly incarnation: number;
-  readonly accuser: string;
 }
 
 /** The sender's complete table, sent over a stream. The receiver answers a request with its own table. */

@@ -4,25 +4,14 @@
 import { changeHealth, emit, gossip, type SwimCore } from './core';
 import { minSuspicionMs, wantedConfirmations } from './formulas';
 import { isLive, sameMeta, type Member } from './member';
-import type { AliveMessage, DeadMessage, OpinionMessage, SuspectMessage } from './message';
+import type { AliveMessage, DeadMessage, SuspectMessage } from './message';
 import { Suspicion } from './suspicion';
-
-export function hear(core: SwimCore, opinion: OpinionMessage): void {
-  switch (opinion.kind) {
-    case 'alive':
-      return hearAlive(core, opinion);
-    case 'suspect':
-      return hearSuspect(core, opinion);
-    case 'dead':
-      return hearDead(core, opinion);
-  }
-}
 
 /**
  * Alive(i) takes precedence over anything at j < i. A name stays with its machine until its member
  * is gone.
  */
-function hearAlive(core: SwimCore, said: AliveMessage): void {
+export function hearAlive(core: SwimCore, said: AliveMessage): void {
   const known = core.table.get(said.name);
   if (known === undefined) return admit(core, said);
   const moves = machineOf(known.address) !== machineOf(said.address);

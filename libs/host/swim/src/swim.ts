@@ -11,7 +11,7 @@ import { LocalHealth } from './local-health';
 import { memberLimits, type Member, type MemberSelf } from './member';
 import { MemberTable } from './member-table';
 import type { SwimMessage } from './message';
-import { announceSelf, hear, hearDead } from './opinions';
+import { announceSelf, hearAlive, hearDead, hearSuspect } from './opinions';
 import { FailureDetector } from './probe';
 import type { RandomSource } from './random';
 import { ReachTable, type Reach } from './reach';
@@ -129,9 +129,11 @@ export class Swim {
       case 'nack':
         return this.#prober.receiveNack(message.seq, from);
       case 'alive':
+        return hearAlive(this.#core, message);
       case 'suspect':
+        return hearSuspect(this.#core, message);
       case 'dead':
-        return hear(this.#core, message);
+        return hearDead(this.#core, message);
       case 'pushPull':
         // Member tables are sent only over streams, so ignore them in datagrams.
         return via === 'stream' ? this.#antiEntropy.receive(message, from) : undefined;
