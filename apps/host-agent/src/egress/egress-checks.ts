@@ -2,29 +2,26 @@
 // traffic, and the egress host's kernel answers it. So it needs no manager and no agent there, and
 // fails on a host that has rebooted, or that lacks the route's source address.
 
-import { every, type Time } from '@skein/basics';
-import type { Share, ShareEndpoint, ShareNetwork } from '@skein/contracts';
+import { every } from '@skein/basics';
+import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { egressChecksOf, egressChoice, emptyEgressView } from '@skein/dataplane';
 import { plannedRoutes, routeTaken } from '@skein/dataplane';
 import type { EgressCheck, EgressState, EgressView, OverlaySettings } from '@skein/dataplane';
-import type { Logger } from '@skein/messaging';
 import { report, type Report } from '@skein/problems';
 import { hasEgress } from '@skein/share';
+import type { HostState } from '@skein/agent';
 
 /** `closing`: the host is shutting down. `untried`: this host could not send the check. */
 export type CheckAnswer = 'ready' | 'closing' | 'silent' | 'untried';
 
-export interface EgressChecksOptions {
+export interface EgressChecksOptions extends Pick<HostState, 'share' | 'time' | 'logger'> {
   readonly settings: OverlaySettings;
-  readonly share: () => Share;
   /** Whether this host has endpoints in the network. */
   readonly hasJoined: (networkId: string) => boolean;
   /** Never rejects. */
   readonly ask: (check: EgressCheck, timeoutMs: number) => Promise<CheckAnswer>;
   readonly ownAddresses: () => readonly string[];
   readonly onChange: () => void;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const checkEveryMs = 1_000;

@@ -2,18 +2,16 @@
 // through those of some networks and containers.
 
 import { release } from 'node:os';
-import { compareVersions } from '@skein/basics';
+import { compareVersions, Mutex } from '@skein/basics';
 import {
   attemptLimits,
   SkeinError,
   type beginTraceContract,
   type ParsedRequestOf,
-  type Share,
   type TracedPlace,
 } from '@skein/contracts';
 import { canonicalAddress, vethName } from '@skein/dataplane';
 import { sequenceOfTrace } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
 import {
   inspect,
   interfacesOf,
@@ -27,19 +25,19 @@ import {
   type SeenRequest,
   type TraceTarget,
 } from '@skein/netlink';
+import type { HostState } from '@skein/agent';
 import { hasLegacyTables } from '../uplink/host-firewall';
 import { findProgram, runProgram } from '../uplink/programs';
 import { containerProcesses } from './container-processes';
 import { ruleText } from './rule-text';
 
-export interface TracesOptions {
-  readonly hostId: string;
-  readonly netnsPrefix: string;
+export interface TracesOptions extends Pick<
+  HostState,
+  'hostId' | 'netnsPrefix' | 'share' | 'logger'
+> {
   readonly vxlanPort: number;
-  readonly share: () => Share;
   /** Returns the path of a network's namespace. */
   readonly pathOf: (netns: string) => string;
-  readonly logger: Logger;
 }
 
 type Request = ParsedRequestOf<typeof beginTraceContract>;
@@ -58,7 +56,8 @@ export class Traces {
   readonly #running = new Map<number, { watched: Watched[]; timer: NodeJS.Timeout }>();
   /** It differs from the prefix of Skein's other tables, so the agent sees no drift. */
   readonly #tablePrefix: string;
-  #turn: Promise<unknown> = Promise.resolve();
+  /** Changes of the kernel take turns, since each occupies one of Node's few background threads. */
+  readonly #turns = new Mutex();
   #canOwnTables: Promise<boolean> | undefined;
   #cleaned: Promise<void> | undefined;
 
@@ -71,11 +70,11 @@ export class Traces {
   }
 
   begin(request: Request): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#turns.pass(async () => {
       const { trace: number } = request;
       await Promise.all([this.#close(number), this.cleanUp()]);
       const watched: Watched[] = [];
-      const close = () => void this.#inTurn(() => this.#close(number));
+      const close = () => void this.#turns.pass(() => this.#close(number));
       this.#running.set(number, { watched, timer: setTimeout(close, attemptLimits.traceMs) });
       try {
         for (const place of this.#places(request)) await this.#watch(number, place, watched);
@@ -87,7 +86,7 @@ export class Traces {
   }
 
   async end(number: number): Promise<TracedPlace[]> {
-    const watched = await this.#inTurn(() => this.#take(number));
+    const watched = await this.#turns.pass(() => this.#take(number));
     if (watched === undefined)
       throw new SkeinError('unavailable', 'The agent has restarted during the trace');
     const reports = await Promise.allSettled(watched.map((place) => this.#report(place)));
@@ -109,16 +108,9 @@ export class Traces {
   }
 
   stop(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#turns.pass(async () => {
       for (const number of this.#running.keys()) await this.#close(number);
     });
-  }
-
-  /** Changes of the kernel take turns, since each occupies one of Node's few background threads. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   async #watch(number: number, { identity, path, ...matches }: Place, watched: Watched[]) {

@@ -1,12 +1,10 @@
 // Reads the flows of the networks that collect them: regularly, since the kernel soon forgets a flow and an address may get another holder,
 // and when the registry asks. Without such a network it does nothing.
 
-import type { Time } from '@skein/basics';
 import {
   flowsInMessage,
   type agentFlowsContract,
   type ReplyOf,
-  type Share,
   type ShareNetwork,
 } from '@skein/contracts';
 import {
@@ -16,27 +14,24 @@ import {
   type FlowReader,
   type FlowRequest,
 } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
 import type { NamesOfAddress } from '@skein/names';
 import type { RefusedLookup } from '@skein/resolver';
 import { collectedFlows, fewerFlows, flowsByService, type Flow } from '@skein/share';
 import { canonicalAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
 import { FlowTable, keepMs, type DomainsOf } from './flow-table';
-import type { ShareChanges } from '@skein/agent';
+import type { HostState, ShareChanges } from '@skein/agent';
 
-export interface FlowCollectorOptions {
-  readonly hostId: string;
-  readonly netnsPrefix: string;
+export interface FlowCollectorOptions extends Pick<
+  HostState,
+  'hostId' | 'netnsPrefix' | 'share' | 'time' | 'logger'
+> {
   readonly kernel: FlowReader;
-  readonly share: () => Share;
   /** Returns for each pair of client and server the names that the client has looked up. */
   readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<NamesOfAddress[] | null>;
   readonly refusedLookups?: (netns: string) => Promise<RefusedLookup[] | null>;
   /** While this is true, an open connection may be one of `skein explain --connect`. */
   readonly isTracing?: () => boolean;
-  readonly time: Time;
-  readonly logger: Logger;
 }
 
 const readFlowsEveryMs = 2_000;

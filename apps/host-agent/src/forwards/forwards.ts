@@ -3,28 +3,25 @@
 
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import { SendWindow, type Time } from '@skein/basics';
+import { SendWindow } from '@skein/basics';
 import {
   forwardLimits,
   SkeinError,
   type connectForwardContract,
   type ParsedRequestOf,
-  type Share,
   type ShareEndpoint,
 } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import { allowsForward } from '@skein/share';
+import type { HostState } from '@skein/agent';
 import { connectionClosed, ForwardedConnection, type HostLimits } from './forwarded-connection';
 
-export interface ForwardsOptions {
+export interface ForwardsOptions extends Pick<HostState, 'hostId' | 'share' | 'time'> {
   /** Resolves when the NATS server has all that was sent before. */
   readonly flush: () => Promise<void>;
-  readonly hostId: string;
-  readonly share: () => Share;
   readonly endpoint: (id: string) => ShareEndpoint | undefined;
   /** A socket in the namespace of a network, for this address. */
   readonly socketIn: (vni: number, address: string) => Promise<Socket>;
-  readonly time: Time;
 }
 
 type Request = ParsedRequestOf<typeof connectForwardContract>;

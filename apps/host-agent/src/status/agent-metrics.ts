@@ -32,10 +32,8 @@ export function measureAgent(meter: Meter, agent: Agent, report: AgentReport): v
     );
   });
   meter.gauge('members', async () => {
-    const counts = new Map<string, number>();
-    for (const { state } of (await report.status({ rows: false })).members) {
-      counts.set(state, (counts.get(state) ?? 0) + 1);
-    }
-    return [...counts].map(([state, count]) => [{ state }, count] as const);
+    const { members } = await report.status({ rows: false });
+    const byState = Map.groupBy(members, ({ state }) => state);
+    return [...byState].map(([state, { length }]) => [{ state }, length] as const);
   });
 }

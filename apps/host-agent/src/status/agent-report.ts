@@ -16,7 +16,7 @@ import type { Gossip } from '../membership/gossip';
 import type { Prober } from '../probes/prober';
 import { statusRows } from './status-rows';
 
-interface ReportedParts extends Pick<HostState, 'hostId' | 'netnsPrefix' | 'current'> {
+export interface ReportedParts extends Pick<HostState, 'hostId' | 'netnsPrefix' | 'current'> {
   readonly status: Agent['status'];
   readonly reconciler: Reconciler;
   readonly kernel: Pick<NetlinkKernel, 'fastCounts'>;
@@ -37,17 +37,15 @@ export class AgentReport {
     const networks = share.networks
       .filter(isAsked)
       .map((network) => ({ network, netns: `${netnsPrefix}${network.vni}` }));
-    const counts = new Map<string, number>();
-    for (const { networkId, host } of share.endpoints) {
-      if (host === hostId) counts.set(networkId, (counts.get(networkId) ?? 0) + 1);
-    }
+    const local = share.endpoints.filter(({ host }) => host === hostId);
+    const byNetwork = Map.groupBy(local, ({ networkId }) => networkId);
     return {
       ...status.head,
       networks: networks.map(({ network: { id, name }, netns }) => ({
         id,
         name,
         netns,
-        endpoints: counts.get(id) ?? 0,
+        endpoints: byNetwork.get(id)?.length ?? 0,
       })),
       repairs: status.repairs,
       members: this.parts.gossip.status(),

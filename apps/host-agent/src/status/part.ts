@@ -1,23 +1,17 @@
 // Tells what this host has done: to the registry, to Prometheus, and to root on this machine.
 
 import type { Agent } from '@skein/agent';
-import type { NetlinkKernel } from '@skein/netlink';
 import type { Runtimes } from '@skein/runtimes';
 import type { EdgeCheck } from '../edge/edge-check';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
-import type { Gossip } from '../membership/gossip';
-import type { Prober } from '../probes/prober';
 import type { ProblemWatch } from '../problems/problem-watch';
 import { measureAgent } from './agent-metrics';
-import { AgentReport } from './agent-report';
+import { AgentReport, type ReportedParts } from './agent-report';
 import { serveStatus, serveWithdrawals } from './local-sockets';
 import { AgentStatusController } from './status.controller';
 
-interface StatusNeeds {
-  readonly kernel: NetlinkKernel;
-  readonly gossip: Gossip;
-  readonly prober: Prober;
+interface StatusNeeds extends Pick<ReportedParts, 'kernel' | 'gossip' | 'prober'> {
   readonly problemWatch: ProblemWatch;
   readonly edge: EdgeCheck;
   readonly runtimes: Runtimes;

@@ -37,13 +37,8 @@ export async function divertedUplinks(
     const detour = detours.get(address);
     if (detour === undefined || detour.device === hostDevice) return [];
     const ipRule = prefix.includes(':') ? 'ip -6 rule' : 'ip rule';
-    return fault('uplink_diverted', {
-      table: detour.table,
-      traffic,
-      device: detour.device,
-      ipRule,
-      prefix,
-    });
+    const { table, device } = detour;
+    return fault('uplink_diverted', { table, traffic, device, ipRule, prefix });
   });
   return [...new Map(faults.map((found) => [found.message, found])).values()];
 }

@@ -90,14 +90,8 @@ export async function keepFirewall(
     const isKnown = isOfIptables(chain) || name === 'firewalld' || name.startsWith(netnsPrefix);
     if (nft === undefined || isKnown || ports.length === 0) continue;
     // The table may be gone by now.
-    const listing = await runProgram(nft, [
-      '--handle',
-      '--terse',
-      'list',
-      'table',
-      family,
-      name,
-    ]).catch(() => []);
+    const command = ['--handle', '--terse', 'list', 'table', family, name];
+    const listing = await runProgram(nft, command).catch(() => []);
     findings.push(...nftablesPortFindings(chain, listing, { ...either, ports }));
   }
   return findings;

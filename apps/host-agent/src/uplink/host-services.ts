@@ -3,11 +3,10 @@
 // after it may have changed. What was set stays when the agent ends (P4).
 
 import { networkInterfaces } from 'node:os';
-import type { ShareChanges } from '@skein/agent';
+import type { HostState, ShareChanges } from '@skein/agent';
 import { atMost, Rounds, type Time } from '@skein/basics';
-import type { Share, ShareNetwork } from '@skein/contracts';
+import type { ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
-import type { Logger } from '@skein/messaging';
 import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
 import { fault, type Fault } from '@skein/problems';
 import { divertedUplinks } from './diverted-uplinks';
@@ -15,16 +14,15 @@ import { hasLegacyTables, keepFirewall, type FirewallNeeds } from './host-firewa
 import { hiddenNetworks, keepHostNames } from './host-names';
 import type { UplinkUse } from './iptables-plan';
 
-export interface HostServicesOptions {
-  readonly hostId: string;
+export interface HostServicesOptions extends Pick<
+  HostState,
+  'hostId' | 'netnsPrefix' | 'share' | 'logger'
+> {
   readonly vtep: string;
-  readonly netnsPrefix: string;
   readonly mayChangeIptables: boolean;
-  readonly share: () => Share;
   /** Whether the kernel has announced a change of the host's nftables since the last call. */
   readonly hasFirewallChanged: () => boolean;
   readonly time: Pick<Time, 'after'>;
-  readonly logger: Logger;
 }
 
 const pauseMs = { from: 5_000, to: 5_000 };

@@ -41,7 +41,6 @@ export function portVerdicts(
     const [, name = '', conditions = '', target = ''] =
       /^-A (\S+)(.*?) -[jg] (\S+)/.exec(text.replace(/ --comment ("(\\.|[^"\\])*"|\S+)/, '')) ?? [];
     if (name === '' || name === skipped) continue;
-    if (!chains.has(name)) chains.set(name, []);
     const found = conditionsOf(conditions);
     // An operator's rule that drops all but some clients concerns each port. One that bans some
     // does not.
@@ -50,7 +49,8 @@ export function portVerdicts(
       /^(DROP|REJECT)$/.test(target) &&
       !/ (?<!! )(-s|--match-set|--src-range) /.test(conditions) &&
       conditions !== '';
-    chains.get(name)?.push({ text, target, ...found, namesPort: found.namesPort || isAllowList });
+    const namesPort = found.namesPort || isAllowList;
+    chains.getOrInsert(name, []).push({ text, target, ...found, namesPort });
   }
   return (port) => {
     let closing: Omit<PortVerdict, 'isAccepted'> | undefined;

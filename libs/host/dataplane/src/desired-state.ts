@@ -12,11 +12,13 @@ import { features } from './features';
 import { egressChoiceObjects } from './uplink/egress-choice';
 import { emptyEgressView, routeTaken, type EgressView } from './uplink/egress-plan';
 import { uplinkHost } from './uplink/uplink-host';
+import { Uses, type Verb } from './policy/network-policy';
 import { Policies } from './policy/policies';
 import { proxiedPortObjects } from './policy/proxied-ports';
 import { hasPort } from './share';
 import type {
   HostedNetwork,
+  ItemChange,
   KernelLimits,
   Member,
   NetworkPart,
@@ -35,21 +37,9 @@ import { hasUplink, isUplinkAddress, uplinkOf } from './uplink-plan';
 import { bridgeGuardObjects, dockerBridge, type BridgeGuard } from './policy/bridge-guard';
 import { mappedPortObjects, mappedPortsLink } from './services/mapped-ports';
 
-/** An endpoint before and after a change. Absent where it did not exist. */
-export interface EndpointChange {
-  readonly before: OverlayEndpoint | undefined;
-  readonly after: OverlayEndpoint | undefined;
-}
-
-/** A service before and after a change. Absent where it did not exist. */
-export interface ServiceChange {
-  readonly before: OverlayService | undefined;
-  readonly after: OverlayService | undefined;
-}
-
 interface KnownNetwork extends HostedNetwork {
   /** For each other host, the number of reasons that make it a member. */
-  readonly members: Map<string, number>;
+  readonly members: Uses<string>;
   readonly local: Set<string>;
   /** The number of members without a direct path. */
   indirect: number;
@@ -60,7 +50,6 @@ interface KnownNetwork extends HostedNetwork {
 
 type ChangingSettings = KernelLimits &
   Pick<OverlaySettings, 'gsoMaxBytes' | 'hasFastPath' | 'arePortsClosed' | 'openBridges'>;
-type Verb = 'want' | 'drop';
 
 export class DesiredState {
   readonly kernel = new KernelState();
@@ -139,7 +128,7 @@ export class DesiredState {
       const known: KnownNetwork = {
         network,
         netns,
-        members: new Map(),
+        members: new Uses(),
         local: new Set(),
         indirect: 0,
         addressed: 0,
@@ -258,14 +247,14 @@ export class DesiredState {
   }
 
   /** For a share whose hosts and networks are the same as before. */
-  changeEndpoints(changes: readonly EndpointChange[]): void {
+  changeEndpoints(changes: readonly ItemChange<OverlayEndpoint>[]): void {
     for (const { before } of changes) if (before !== undefined) this.#remove(before.id);
     for (const { after } of changes) if (after !== undefined) this.#add(after);
     this.#followTunnel();
   }
 
   /** For a share whose hosts and networks are the same as before. */
-  changeServices(changes: readonly ServiceChange[]): void {
+  changeServices(changes: readonly ItemChange<OverlayService>[]): void {
     for (const { before } of changes) if (before !== undefined) this.#removeService(before.id);
     for (const { after } of changes) if (after !== undefined) this.#addService(after);
     this.#followTunnel();
@@ -404,14 +393,10 @@ export class DesiredState {
 
   #deriveMember(verb: Verb, known: KnownNetwork, host: RemoteHost): void {
     const { network, netns, members } = known;
-    const before = members.get(host.id) ?? 0;
-    const after = before + (verb === 'want' ? 1 : -1);
-    if (after === 0) members.delete(host.id);
-    else members.set(host.id, after);
-    if (before !== 0 && after !== 0) return;
+    if (!members.count(verb, host.id)) return;
     this.#derive(verb, { type: 'member', network, netns, host });
     if (host.tunnel?.isIndirect !== true) return;
-    known.indirect += after - before;
+    known.indirect += verb === 'want' ? 1 : -1;
     this.#isTunnelDue = true;
   }
 

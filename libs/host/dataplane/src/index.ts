@@ -3,7 +3,7 @@
 export { canonicalAddress } from './address-text';
 export { beginsTracking } from './bridge-netfilter';
 export { slotsOf } from './services/backend-slots';
-export { DesiredState, type EndpointChange, type ServiceChange } from './desired-state';
+export { DesiredState } from './desired-state';
 export { devicePurpose } from './devices/device-entry';
 export {
   egressCheckPort,
@@ -65,6 +65,8 @@ export {
   type SampleTable,
 } from './sample-host';
 export type {
+  ItemChange,
+  KernelLimits,
   Member,
   OverlayEndpoint,
   OverlayService,
@@ -81,7 +83,6 @@ export {
   meansAbsence,
   type Attempt,
 } from './kernel-parts';
-export type { KernelLimits } from './share';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel/tunnel-plan';
 export {
   familyOfAddress,

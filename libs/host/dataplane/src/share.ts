@@ -181,6 +181,12 @@ export type SharePart =
   | (ToHost & { readonly type: 'remote'; readonly endpoint: OverlayEndpoint })
   | (InNetwork & { readonly type: 'service'; readonly service: OverlayService });
 
+/** An item before and after a change. Absent where it did not exist. */
+export interface ItemChange<Item> {
+  readonly before: Item | undefined;
+  readonly after: Item | undefined;
+}
+
 /** Pure. Several parts may return the same object; it then exists while one of them does. */
 export type Feature = (part: SharePart, settings: OverlaySettings) => KernelObject[];
 

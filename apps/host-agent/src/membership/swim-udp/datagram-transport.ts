@@ -4,6 +4,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
+import { succeeds } from '@skein/basics';
 import { formatAddress, type SocketAddress } from './socket-address';
 
 /** A large buffer keeps packets that arrive while the process is busy. The system may grant less. */
@@ -24,11 +25,8 @@ export class DatagramTransport {
     await once(this.#socket.bind({ address: host, port, exclusive: true }), 'listening');
     this.#socket.on('error', () => undefined);
     this.#isOpen = true;
-    try {
-      this.#socket.setRecvBufferSize(receiveBufferBytes);
-    } catch {
-      // The system's default size works too.
-    }
+    // The system's default size works too.
+    succeeds(() => this.#socket.setRecvBufferSize(receiveBufferBytes));
   }
 
   send(to: SocketAddress, packet: Uint8Array): void {

@@ -40,9 +40,6 @@ export function agentFaults(
   tunnelVnis: () => readonly number[],
 ): Fault[] {
   const found = new Map<string, Fault>();
-  const keepFirst = (key: string, first: Fault): void => {
-    if (!found.has(key)) found.set(key, first);
-  };
   for (const { change, code: reason, message: text } of failed.filter(isReported)) {
     const { netns } = change.object;
     const error = (clashOf(change, text, vxlanPort)?.text ?? text).slice(0, maxMessageLength);
@@ -50,26 +47,32 @@ export function agentFaults(
     if (change.object.kind === 'claim') {
       const { serviceId, ports } = change.object;
       const about = { vni: noNetwork, serviceId, port: ports.first };
-      keepFirst(`${serviceId} ${ports.first}`, fault('port_in_use.program', { error }, about));
+      found.getOrInsert(
+        `${serviceId} ${ports.first}`,
+        fault('port_in_use.program', { error }, about),
+      );
       continue;
     }
     if (change.object.purpose === probePurpose) {
-      keepFirst(`${netns} probe`, fault('probe_failed', { netns, error }));
+      found.getOrInsert(`${netns} probe`, fault('probe_failed', { netns, error }));
       continue;
     }
     if (change.object.purpose === fastPathPurpose) {
       const about = { vni: noNetwork, code } as const;
-      keepFirst(`${netns} fast path`, fault('program_failed.fastPath', { netns, error }, about));
+      found.getOrInsert(
+        `${netns} fast path`,
+        fault('program_failed.fastPath', { netns, error }, about),
+      );
       continue;
     }
     if (concernsOnlyDevices(change)) {
-      keepFirst(`${netns} devices`, fault('devices_failed', { netns, error }));
+      found.getOrInsert(`${netns} devices`, fault('devices_failed', { netns, error }));
       continue;
     }
     if (isTunnelNetns(netns)) {
       const vnis = tunnelVnis();
       for (const vni of vnis.length > 0 ? vnis : [noNetwork])
-        keepFirst(
+        found.getOrInsert(
           `${netnsPrefix}${vni} ${reason}`,
           fault('program_failed.kernel', { error }, { vni, code }),
         );
@@ -79,11 +82,11 @@ export function agentFaults(
     const failure = isRemoval(change)
       ? fault('removal_failed', { error }, {})
       : fault('program_failed.kernel', { error }, { code });
-    if (endpointId !== undefined) keepFirst(endpointId, { endpointId, ...failure });
+    if (endpointId !== undefined) found.getOrInsert(endpointId, { endpointId, ...failure });
     // Invariant (P6): while the firewall lacks an element, no new port of the network comes up. So the network has a fault too.
     if (endpointId !== undefined && change.object.kind !== 'element') continue;
     const network = netns === hostNetns ? {} : { vni: Number(netns.slice(netnsPrefix.length)) };
-    keepFirst(`${netns} ${failure.code}`, { ...network, ...failure });
+    found.getOrInsert(`${netns} ${failure.code}`, { ...network, ...failure });
   }
   return [...found.values()].sort((one, other) => order(one) - order(other));
 }

@@ -1,15 +1,12 @@
 // Keeps the kernel's guards of fenced networks open while the host's lease is valid, for this host's endpoints in the
 // latest share. It never closes a guard: the kernel does that when the time is over, even if the agent is dead.
 
-import type { Logger } from '@skein/messaging';
-import type { Kernel } from '@skein/kernel';
 import type { Time } from '@skein/basics';
 import { guardRenewal, type GuardedNetwork } from '@skein/dataplane';
-import { HostLease, type Moment } from './lease';
+import type { Moment } from './lease';
+import type { Needs } from '../needs';
 
-export interface LeaseGuardOptions {
-  readonly kernel: Kernel;
-  readonly logger: Logger;
+export interface LeaseGuardOptions extends Needs<'kernel' | 'logger'> {
   /** The fenced networks of the latest share. */
   readonly guarded: () => readonly GuardedNetwork[];
   readonly time: Pick<Time, 'monotonicMs'>;
@@ -24,14 +21,18 @@ interface Written {
 }
 
 export class LeaseGuard {
-  readonly #lease = new HostLease();
+  /** Until when the registry certainly treats this host as alive. Null if no lease was granted. */
+  #end: Moment | null = null;
   readonly #written = new Map<string, Written>();
   #writing: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: LeaseGuardOptions) {}
 
+  /** Counts from when the heartbeat was sent, so a late or repeated answer never extends it. */
   granted(sentAt: Moment, leaseMs: number): Promise<void> {
-    if (!this.#lease.granted(sentAt, leaseMs)) return Promise.resolve();
+    const end = { monotonicMs: sentAt.monotonicMs + leaseMs, wallMs: sentAt.wallMs + leaseMs };
+    if (this.#end !== null && end.monotonicMs <= this.#end.monotonicMs) return Promise.resolve();
+    this.#end = end;
     return this.refresh().catch(() => undefined);
   }
 
@@ -60,8 +61,8 @@ export class LeaseGuard {
   async #renew(network: GuardedNetwork): Promise<void> {
     const { netns, ports } = network;
     const { kernel, time, logger } = this.options;
-    const { end } = this.#lease;
-    const leftMs = this.#lease.leftMs(time.monotonicMs());
+    const end = this.#end;
+    const leftMs = end === null ? 0 : Math.max(0, end.monotonicMs - time.monotonicMs());
     if (end === null || leftMs === 0) return;
     const before = this.#written.get(netns);
     const text = ports.join(' ');

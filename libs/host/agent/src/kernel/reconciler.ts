@@ -1,7 +1,6 @@
 // Changes the kernel to match the share, and keeps DNS names in step: deleted before forwarding rows are removed, added after they exist.
 // A new share is compared with the last one. The kernel itself is read at the start, after a failure, and in the checks for drift.
 
-import type { Logger } from '@skein/messaging';
 import { atMost, type Time } from '@skein/basics';
 import type { ShareEndpoint, ShareService } from '@skein/contracts';
 import {
@@ -12,7 +11,6 @@ import {
   keyOf,
   tunnelNetns,
   type Change,
-  type Kernel,
   type KernelObject,
 } from '@skein/kernel';
 import {
@@ -49,6 +47,7 @@ import type {
 import { trackOlderConnections } from './older-connections';
 import { repairsOf, type Repair } from './repairs';
 import type { ShareChanges } from '../share/share-intake';
+import type { Needs } from '../needs';
 
 /** Frames that filters have dropped since they were created. */
 export interface Dropped {
@@ -58,9 +57,7 @@ export interface Dropped {
   readonly strangers: number;
 }
 
-export interface ReconcilerOptions {
-  readonly kernel: Kernel;
-  readonly logger: Logger;
+export interface ReconcilerOptions extends Needs<'kernel' | 'logger'> {
   readonly settings: OverlaySettings;
   readonly underlay?: Partial<UnderlayFacts>;
   readonly openBridges?: OpenBridges | undefined;

@@ -53,16 +53,8 @@ function publishedEntries(
         return known.has(address) ? [{ address, stamp }] : [];
       const { id, host, mac, addresses, selectors, unready } = endpoint;
       const backend = { id, networkId, host, mac, addresses, selectors, unready };
-      return [
-        {
-          address,
-          stamp,
-          services,
-          checks,
-          labels,
-          endpoint: { ...backend, name: 'backend', aliases: [] },
-        },
-      ];
+      const nameless = { ...backend, name: 'backend', aliases: [] };
+      return [{ address, stamp, services, checks, labels, endpoint: nameless }];
     },
   );
 }

@@ -4,10 +4,10 @@
 
 import { append } from '@skein/basics';
 import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/contracts';
-import type { Member } from '@skein/dataplane';
+import type { ItemChange, Member } from '@skein/dataplane';
 import { withoutPrefix } from '@skein/ip';
 import { withNewerBackends, withNewerRoutes, type NewerUse } from './newer-uses';
-import type { ItemChange, ShareChanges, ShareIntake } from './share-intake';
+import type { ShareChanges, ShareIntake } from './share-intake';
 
 export interface UseSource {
   /** Called first, with the changes of the committed share. Null: anything may have changed. */

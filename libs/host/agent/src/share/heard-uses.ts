@@ -84,8 +84,6 @@ export class HeardUses implements UseSource {
   #network(id: string): KnownNetwork {
     const { share, digest } = this.options.committed;
     if (this.#indexed.digest !== digest) this.#indexed = { digest, networks: new Map() };
-    const network = this.#indexed.networks.get(id) ?? new KnownNetwork(share, id);
-    this.#indexed.networks.set(id, network);
-    return network;
+    return this.#indexed.networks.getOrInsertComputed(id, () => new KnownNetwork(share, id));
   }
 }

@@ -9,8 +9,8 @@ import {
   type reportServicesContract,
   type Share,
 } from '@skein/contracts';
+import type { ItemChange } from '@skein/dataplane';
 import type { LedgerStorage } from './endpoint-ledger';
-import type { ItemChange } from './share-intake';
 
 export type ServiceStorage = LedgerStorage<ReportedService>;
 

@@ -11,14 +11,10 @@ import type {
   ShareRecord,
   ShareService,
 } from '@skein/contracts';
+import type { ItemChange } from '@skein/dataplane';
 import { addChange, changesIn, emptyDelta, KeptShare } from '@skein/share';
 import type { ItemOf, ShareKind, TunnelPeer } from '@skein/share';
 
-/** An item before and after a change. Absent where it did not exist. */
-export interface ItemChange<Item> {
-  readonly before: Item | undefined;
-  readonly after: Item | undefined;
-}
 export type EndpointChange = ItemChange<ShareEndpoint>;
 export type ServiceChange = ItemChange<ShareService>;
 export type RecordChange = ItemChange<ShareRecord>;

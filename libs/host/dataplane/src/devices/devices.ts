@@ -24,7 +24,7 @@ interface Entry {
   readonly admitted: Set<OverlayEndpoint>;
   /** The time of the next expiry, and the chain for it, as of the last call of `settle`. */
   nextMs: number;
-  chain: KernelObject | undefined;
+  chain?: KernelObject | undefined;
 }
 
 const expiryOf = ({ device }: OverlayEndpoint): number => device?.expiresAt ?? Infinity;
@@ -40,8 +40,7 @@ export class Devices {
   derive(verb: Verb, place: InNetwork, endpoint: OverlayEndpoint): void {
     const { netns } = place;
     for (const object of rowsOf(place, endpoint)) this.kernel[verb](object);
-    const entry = this.#entries.get(netns) ?? { admitted: new Set(), nextMs: 0, chain: undefined };
-    this.#entries.set(netns, entry);
+    const entry = this.#entries.getOrInsert(netns, { admitted: new Set(), nextMs: 0 });
     this.#changed.add(netns);
     if (verb === 'drop') this.#shutOut(netns, entry, endpoint);
     else if (expiryOf(endpoint) > this.#nowMs) {

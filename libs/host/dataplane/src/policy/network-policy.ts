@@ -38,7 +38,7 @@ type Keys = readonly string[];
 const none: Keys = [];
 
 /** How often each value is in use. */
-class Uses<Value> extends Map<Value, number> {
+export class Uses<Value> extends Map<Value, number> {
   /** Returns whether it was the first use or the last. */
   count(verb: Verb, value: Value): boolean {
     const after = (this.get(value) ?? 0) + (verb === 'want' ? 1 : -1);

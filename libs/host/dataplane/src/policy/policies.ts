@@ -5,14 +5,8 @@ import { hasPolicy, type LookupRule, type SharedRule } from '@skein/share';
 import { NetworkPolicy, type Verb } from './network-policy';
 import { policyPurpose, policyTable } from './policy';
 import { learnedMaps } from './policy-lookup';
-import type { InNetwork, OverlayEndpoint } from '../share';
+import type { InNetwork, ItemChange, OverlayEndpoint } from '../share';
 import { deviceHostOf } from '../uplink-plan';
-
-/** A rule before and after a change. Absent where it did not exist. */
-export interface RuleChange {
-  readonly before: SharedRule | undefined;
-  readonly after: SharedRule | undefined;
-}
 
 interface Known {
   readonly netns: string;
@@ -23,7 +17,6 @@ interface Known {
 }
 
 export class Policies {
-  readonly #kernel: KernelState;
   /** Both by the id of the network. */
   readonly #rules = new Map<string, Map<string, SharedRule>>();
   readonly #known = new Map<string, Known>();
@@ -31,9 +24,7 @@ export class Policies {
   #checking: ReadonlySet<string> = new Set();
   #denying: ReadonlySet<string> = new Set();
 
-  constructor(kernel: KernelState) {
-    this.#kernel = kernel;
-  }
+  constructor(private readonly kernel: KernelState) {}
 
   deriveNetwork(verb: Verb, { network, netns }: InNetwork, self: string): void {
     const isOnlyForDevices = !hasPolicy(network);
@@ -41,7 +32,7 @@ export class Policies {
     const { id } = network;
     this.#known.get(id)?.policy.close();
     if (verb === 'drop') return void this.#known.delete(id);
-    const policy = new NetworkPolicy(this.#kernel, { network, netns });
+    const policy = new NetworkPolicy(this.kernel, { network, netns });
     this.#known.set(id, { netns, isDeny: network.policy === 'deny', isOnlyForDevices, policy });
     for (const rule of this.#rules.get(id)?.values() ?? []) policy.deriveRule('want', rule);
   }
@@ -59,7 +50,7 @@ export class Policies {
     for (const rule of added) this.#add(rule);
   }
 
-  changeRules(changes: readonly RuleChange[]): void {
+  changeRules(changes: readonly ItemChange<SharedRule>[]): void {
     for (const { before } of changes) if (before !== undefined) this.#remove(before);
     for (const { after } of changes) if (after !== undefined) this.#add(after);
   }

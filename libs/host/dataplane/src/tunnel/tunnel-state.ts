@@ -16,18 +16,16 @@ interface Derived {
 }
 
 export class TunnelState {
-  readonly #kernel: KernelState;
-  readonly #settings: OverlaySettings;
   #own: OwnTunnel = ownOf(undefined);
   #hasRelayedPeers = false;
   #base: Derived | undefined;
   /** By host id. */
   readonly #peers = new Map<string, Derived>();
 
-  constructor(kernel: KernelState, settings: OverlaySettings) {
-    this.#kernel = kernel;
-    this.#settings = settings;
-  }
+  constructor(
+    private readonly kernel: KernelState,
+    private readonly settings: OverlaySettings,
+  ) {}
 
   /** Whether the namespace is wanted. */
   get isUsed(): boolean {
@@ -52,7 +50,7 @@ export class TunnelState {
       const [input, before] = [ownText + JSON.stringify(part), this.#peers.get(host)];
       if (input === before?.input) continue;
       this.#drop(before);
-      this.#peers.set(host, this.#want(input, peerObjects(own, part, this.#settings)));
+      this.#peers.set(host, this.#want(input, peerObjects(own, part, this.settings)));
       paths.set(host, pathOf(part));
     }
     return paths;
@@ -72,16 +70,16 @@ export class TunnelState {
     if (input === this.#base?.input) return;
     this.#drop(this.#base);
     this.#base =
-      input === undefined ? undefined : this.#want(input, tunnelObjects(part, this.#settings));
+      input === undefined ? undefined : this.#want(input, tunnelObjects(part, this.settings));
   }
 
   #want(input: string, objects: readonly KernelObject[]): Derived {
-    for (const object of objects) this.#kernel.want(object);
+    for (const object of objects) this.kernel.want(object);
     return { input, objects };
   }
 
   #drop(derived: Derived | undefined): void {
-    for (const object of derived?.objects ?? []) this.#kernel.drop(object);
+    for (const object of derived?.objects ?? []) this.kernel.drop(object);
   }
 }
 
@@ -99,9 +97,7 @@ function partsOf(peers: readonly PlannedPeer[]): Map<string, PeerPart> {
     if (relay === undefined || relay.relay !== undefined) continue;
     const relaySlot = relay.keys.find(({ publicKey }) => publicKey === relay.send.peerKey)?.slot;
     parts.set(peer.host, { ...peer, relaySlot });
-    const keys = carried.get(relay) ?? [];
-    keys.push(...peer.keys.map(({ publicKey }) => publicKey));
-    carried.set(relay, keys);
+    carried.getOrInsert(relay, []).push(...peer.keys.map(({ publicKey }) => publicKey));
   }
   for (const [relay, keys] of carried) parts.set(relay.host, { ...relay, carried: keys });
   return parts;
