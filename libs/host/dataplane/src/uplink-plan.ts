@@ -10,7 +10,7 @@ import {
   parseAddress,
   withoutPrefix,
 } from '@skein/ip';
-import { hostLinkPrefix, markText, type Family } from '@skein/kernel';
+import { hostLinkPrefix, markText, type Family, type Route } from '@skein/kernel';
 import { hasEgress, hasPolicy, type DeviceHost } from '@skein/share';
 import { isIpv6 } from './address-text';
 import { marks } from './marks';
@@ -132,4 +132,13 @@ const ranges = Object.values(uplinkRanges).map((range) => cidr(range));
 export function isUplinkAddress(text: string): boolean {
   const parsed = parseAddress(text);
   return parsed.ok && ranges.some((range) => contains(range, parsed.value));
+}
+
+/** Returns a route of the host into a network's namespace. `gateway` is the uplink's inner end. */
+export function hostRoute(
+  own: Pick<Route, 'netns' | 'purpose'>,
+  prefix: string,
+  gateway: string,
+): Route {
+  return { kind: 'route', ...own, device: uplinkName, isOfHostEnd: true, prefix, gateway };
 }

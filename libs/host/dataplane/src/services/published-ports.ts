@@ -5,10 +5,9 @@ import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from 
 import { withPrefix } from '@skein/ip';
 import { anyAddress, entriesOf, type Entry } from './entry-plan';
 import type { Feature, InNetwork, OverlaySettings } from '../share';
-import { bothFamilies, inBothFamilies, uplinkOf, uplinkRanges } from '../uplink-plan';
+import { bothFamilies, hostRoute, inBothFamilies, uplinkOf, uplinkRanges } from '../uplink-plan';
 import { priorities } from '../marks';
 import { elementIn, familySetsIn, filterChain, natChain, tableWith } from '../tables';
-import { hostRoute } from '../uplink/uplink-host';
 
 const purpose = 'published';
 const protocolNumbers = { tcp: 6, udp: 17 };

@@ -25,11 +25,18 @@ import {
   setsIn,
   tableWith,
 } from '../tables';
-import { familiesOf, headerOf, nftNames, uplinkName, uplinkRanges } from '../uplink-plan';
+import {
+  familiesOf,
+  headerOf,
+  hostRoute,
+  nftNames,
+  uplinkName,
+  uplinkRanges,
+} from '../uplink-plan';
 import { checkedAddress, connectionMark, egressCheckPort, egressPurpose } from './egress-plan';
 import { egressTable, exitMark, isFromOtherHost, plannedRoutes } from './egress-plan';
 import { uplinkAddresses, type PlannedRoute } from './egress-plan';
-import { hostRoute, uplinkTable } from './uplink-host';
+import { uplinkTable } from './uplink-host';
 
 /** It has the default route of a network with egress routes. */
 export const uplinkRouteTable = 82;

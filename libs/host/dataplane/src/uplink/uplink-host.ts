@@ -7,7 +7,6 @@ import {
   type Family,
   type KernelObject,
   type LanDevice,
-  type Route,
 } from '@skein/kernel';
 import type { Feature, OverlaySettings } from '../share';
 import {
@@ -16,7 +15,6 @@ import {
   familiesOf,
   hasUplink,
   inBothFamilies,
-  uplinkName,
   uplinkRanges,
 } from '../uplink-plan';
 import { fromLink, isQuotable } from '../link-match';
@@ -49,15 +47,6 @@ export const uplinkHost: Feature = (part, settings) => {
     { kind: 'chain', ...place, name: 'sk-leaving', rules: leavingRules(settings) },
   ];
 };
-
-/** Returns a route of the host into a network's namespace. `gateway` is the uplink's inner end. */
-export function hostRoute(
-  own: Pick<Route, 'netns' | 'purpose'>,
-  prefix: string,
-  gateway: string,
-): Route {
-  return { kind: 'route', ...own, device: uplinkName, isOfHostEnd: true, prefix, gateway };
-}
 
 function firewall(place: TablePlace, settings: OverlaySettings): KernelObject[] {
   const { vxlanPort, lanDevices = {} } = settings;

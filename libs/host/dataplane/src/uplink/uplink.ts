@@ -11,6 +11,7 @@ import {
   familyOfAddress,
   hasOutbound,
   hasUplink,
+  hostRoute,
   nftNames,
   uplinkName,
   uplinkOf,
@@ -20,7 +21,7 @@ import { priorities } from '../marks';
 import { clampSegments } from '../segment-size';
 import { filterChain, natChain, sysctlsIn, tableWith } from '../tables';
 import { uplinkRouteTable } from './egress';
-import { hostRoute, uplinkTable } from './uplink-host';
+import { uplinkTable } from './uplink-host';
 
 const purpose = 'uplink';
 /** Of the host's end. */
