@@ -12,14 +12,17 @@ import {
   type AddressState,
   type Input,
 } from '@skein/uses';
+import type { Poster } from '../mailbox';
 import { isFenced, keyOf, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
-import type { ShareChanges } from './share-intake';
+import type { ShareChanges, ShareIntake } from './share-intake';
 import { newerUseOf, lacksAddress } from './own-items';
 import { shownUse, type OwnEndpoint } from './own-endpoint';
-import type { Needs } from '../needs';
 
-export interface OwnUsesOptions extends Needs<'hostId' | 'committed' | 'mailbox'> {
+export interface OwnUsesOptions {
+  readonly hostId: string;
+  readonly committed: ShareIntake;
+  readonly mailbox: Poster;
   /** Differs for each start of the agent. */
   readonly writer: string;
   /**
