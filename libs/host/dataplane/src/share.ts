@@ -7,6 +7,8 @@ import type {
   EgressRoutes,
   EncryptionStage,
   HostOptions,
+  SharedBackend,
+  SharedPort,
   SharedRule,
 } from '@skein/share';
 
@@ -86,7 +88,7 @@ export interface OverlayEndpoint {
   /** The families in which the default route of its sandbox uses this endpoint. Known only on its own host. */
   readonly defaultRoutes?: readonly Family[] | undefined;
   /** Ports of its own host that lead to it. */
-  readonly hostPorts?: readonly OverlayPort[] | undefined;
+  readonly hostPorts?: readonly SharedPort[] | undefined;
   /** The keys of the rules' selectors that match it. */
   readonly selectors?: readonly string[] | undefined;
 }
@@ -101,34 +103,13 @@ export interface OverlayService {
     | { readonly affinity?: 'client' | undefined; readonly prefersLocal?: boolean | undefined }
     | undefined;
   /** Only those that this host accepts. */
-  readonly ports?: readonly OverlayPort[] | undefined;
+  readonly ports?: readonly SharedPort[] | undefined;
   /** Sorted by the ids of their endpoints. */
-  readonly backends: readonly OverlayBackend[];
+  readonly backends: readonly SharedBackend[];
   /** The ids of the draining backends whose open connections are reset. */
   readonly toReset?: readonly string[] | undefined;
   /** Only with published ports: the hosts of its backends, stopped ones included. */
   readonly backendHosts?: readonly string[] | undefined;
-}
-
-export interface OverlayPort {
-  readonly protocol: 'tcp' | 'udp';
-  /** Absent: every address of the host. */
-  readonly address?: string | undefined;
-  readonly port: number;
-  readonly targetPort: number;
-  /** The length of a range. Default: 1. */
-  readonly count?: number | undefined;
-}
-
-export interface OverlayBackend {
-  readonly endpointId: string;
-  readonly host: string;
-  readonly mac: string;
-  /** Without prefix length. */
-  readonly addresses: readonly string[];
-  /** `draining`: it keeps its TCP connections and gets no new ones. `gone`: its connections are reset. */
-  readonly state: 'serving' | 'draining' | 'gone';
-  readonly selectors?: readonly string[] | undefined;
 }
 
 /** What the host's kernel lacks, as far as features can do without it. */
@@ -170,6 +151,10 @@ export interface InNetwork {
   readonly netns: string;
 }
 
+export interface ToHost extends InNetwork {
+  readonly host: RemoteHost;
+}
+
 export interface HostedNetwork extends NetworkPart {
   /** Ids of this host's endpoints that have a port. */
   readonly local: ReadonlySet<string>;
@@ -190,15 +175,17 @@ export type SharePart =
   | { readonly type: 'host'; readonly vnis: readonly number[] }
   | (NetworkPart & { readonly type: 'network' })
   /** Another host that has endpoints in the network, or publishes one of its ports. */
-  | (InNetwork & { readonly type: 'member'; readonly host: RemoteHost })
+  | (ToHost & { readonly type: 'member' })
   /** An endpoint of this host that has a sandbox, or an engine that connects it to one. */
   | (InNetwork & { readonly type: 'local'; readonly endpoint: OverlayEndpoint })
-  | (InNetwork & {
-      readonly type: 'remote';
-      readonly endpoint: OverlayEndpoint;
-      readonly host: RemoteHost;
-    })
+  | (ToHost & { readonly type: 'remote'; readonly endpoint: OverlayEndpoint })
   | (InNetwork & { readonly type: 'service'; readonly service: OverlayService });
+
+/** An item before and after a change. Absent where it did not exist. */
+export interface ItemChange<Item> {
+  readonly before: Item | undefined;
+  readonly after: Item | undefined;
+}
 
 /** Pure. Several parts may return the same object; it then exists while one of them does. */
 export type Feature = (part: SharePart, settings: OverlaySettings) => KernelObject[];

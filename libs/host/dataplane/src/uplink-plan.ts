@@ -10,7 +10,7 @@ import {
   parseAddress,
   withoutPrefix,
 } from '@skein/ip';
-import { hostLinkPrefix, markText, type Family } from '@skein/kernel';
+import { hostLinkPrefix, markText, type Family, type Route } from '@skein/kernel';
 import { hasEgress, hasPolicy, type DeviceHost } from '@skein/share';
 import { isIpv6 } from './address-text';
 import { marks } from './marks';
@@ -67,6 +67,18 @@ export const nftNames = {
   ipv6: { header: 'ip6', type: 'ipv6_addr' },
 } as const;
 
+export const bothFamilies = ['ipv4', 'ipv6'] as const;
+
+/** Returns `ip` or `ip6` for an address or a prefix. */
+export const headerOf = (text: string): string => nftNames[familyOfAddress(text)].header;
+
+/** Returns the rules for IPv4, and then those for IPv6. `ip` is the name of the family's header. */
+export function inBothFamilies(
+  rulesOf: (ip: string, family: Family) => string | string[],
+): string[] {
+  return bothFamilies.flatMap((family) => rulesOf(nftNames[family].header, family));
+}
+
 export interface UplinkAddresses {
   readonly family: Family;
   /** Of the end in the network's namespace, and of the host's end. */
@@ -120,4 +132,13 @@ const ranges = Object.values(uplinkRanges).map((range) => cidr(range));
 export function isUplinkAddress(text: string): boolean {
   const parsed = parseAddress(text);
   return parsed.ok && ranges.some((range) => contains(range, parsed.value));
+}
+
+/** Returns a route of the host into a network's namespace. `gateway` is the uplink's inner end. */
+export function hostRoute(
+  own: Pick<Route, 'netns' | 'purpose'>,
+  prefix: string,
+  gateway: string,
+): Route {
+  return { kind: 'route', ...own, device: uplinkName, isOfHostEnd: true, prefix, gateway };
 }
