@@ -66,11 +66,13 @@ export class ReplicaState {
     mkdirSync(dataDir, { recursive: true });
     const view = new FreshView({ store, time, logger });
     let replica: ReplicaState | undefined = undefined;
-    const history = connectHistory(historyThread(join(dataDir, 'registry.db')), (reason) => {
+    const onReplaced = (reason: string): void => {
       logger.error({ reason }, 'registry.db is damaged: rebuilding the history from the store');
       replica?.writer.startOver();
       void replica?.reload();
-    });
+    };
+    const path = join(dataDir, 'registry.db');
+    const history = connectHistory({ path, start: historyThread, time, onReplaced });
     const networkName = (id: string): string | undefined => view.state.network(id)?.name;
     const endpointName = (id: string): string | undefined => {
       const endpoint = view.state.endpoint(id);

@@ -10,8 +10,7 @@ import { createMemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import { AddressHistory } from './address-history';
 import type { HistoryStore } from './history-store';
-import { connectHistory } from './history-thread';
-import { sameThread } from '../../test/same-thread';
+import { historyIn } from '../../test/same-thread';
 
 let folder: string;
 let store: HistoryStore;
@@ -24,7 +23,7 @@ const context = { deadline: Deadline.after(1_000) } as RequestContext;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skein-history-'));
-  store = connectHistory(sameThread(join(folder, 'history.db')), () => undefined);
+  store = historyIn(join(folder, 'history.db'));
 });
 afterEach(async () => {
   await store.close();

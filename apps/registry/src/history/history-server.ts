@@ -15,6 +15,8 @@ export function serveHistory(port: MessagePort, path: string): void {
 
   async function run(call: Call): Promise<Answer> {
     if (call.generation < generation) return { damage: 'the file was replaced' };
+    // An earlier thread may have replaced files too.
+    generation = call.generation;
     try {
       store ??= new HistoryStore(openHistoryFile(path));
       return { value: await Reflect.apply(store[call.method], store, call.args) };

@@ -194,6 +194,11 @@ export class HistoryStore {
     return pages * this.#pragma('page_size');
   }
 
+  /** When the oldest event happened or the oldest holding ended. Infinity if there are none. */
+  async oldestAt(): Promise<number> {
+    return (await this.#oldest())[0]?.at ?? Infinity;
+  }
+
   /** Replaces the oldest events and ended holdings by a gap, if they are too old or the file is too large. False if there are none. */
   async removeOldest(keptFromMs: number, maxBytes: number): Promise<boolean> {
     const prisma = this.#prisma;

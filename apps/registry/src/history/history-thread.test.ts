@@ -1,13 +1,17 @@
-// Calls that fail in the history's thread.
+// Calls that fail in the history's thread, and the end of an idle thread.
 
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { MessagePort } from 'node:worker_threads';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import { openDatabase } from '@skein/machine';
+import { openDatabase, systemTime } from '@skein/machine';
+import { silentLogger } from '@skein/messaging';
 import { gapEvent, type HistoryBatch } from './history-batch';
 import type { HistoryStore } from './history-store';
-import { connectHistory } from './history-thread';
+import { connectHistory, idleMs } from './history-thread';
+import { HistoryTrimmer } from './history-trimmer';
 import { sameThread } from '../../test/same-thread';
 
 const events = [gapEvent(1, { revision: 7, at: 7_000 })];
@@ -15,15 +19,66 @@ const batch: HistoryBatch = { through: 7, opened: [], closed: [], named: [], eve
 let file: string;
 let store: HistoryStore;
 let replacements: string[];
+let threads: MessagePort[];
+let timers: Map<() => void, number>;
 
 beforeEach(() => {
   file = join(mkdtempSync(join(tmpdir(), 'skein-history-')), 'registry.db');
   replacements = [];
-  store = connectHistory(sameThread(file), (reason) => replacements.push(reason));
+  threads = [];
+  timers = new Map();
+  store = connectHistory({
+    path: file,
+    start: (path) => {
+      const thread = sameThread(path);
+      threads.push(thread);
+      return thread;
+    },
+    time: { after: (ms, action) => (timers.set(action, ms), () => void timers.delete(action)) },
+    onReplaced: (reason) => replacements.push(reason),
+  });
 });
 afterEach(async () => {
   await store.close();
   rmSync(join(file, '..'), { recursive: true, force: true });
+});
+
+async function endIdleThread(): Promise<void> {
+  expect([...timers.values()]).toEqual([idleMs]);
+  const closed = once(threads.at(-1)!, 'close');
+  for (const action of [...timers.keys()]) action();
+  await closed;
+}
+
+it('ends an idle thread, and starts another for the next call', async () => {
+  await store.write([batch]);
+  const closed = endIdleThread();
+  // This call comes while the first thread still closes the file.
+  expect(await store.progress()).toBe(7);
+  await closed;
+  expect([threads.length, replacements]).toEqual([2, []]);
+});
+
+it('starts no thread for the trimmer or the metrics while nothing has changed', async () => {
+  const limits = { maxAgeMs: Infinity, maxBytes: Infinity, clusterMaxAgeMs: async () => 0 };
+  const trimmer = new HistoryTrimmer({ ...limits, store, time: systemTime, logger: silentLogger });
+  await trimmer.trim();
+  await endIdleThread();
+  await trimmer.trim();
+  const bytes = await store.bytes();
+  expect(threads).toHaveLength(1);
+  const large = { ...events[0]!, body: { text: 'x'.repeat(100_000) } };
+  await store.write([{ ...batch, events: [large] }]);
+  expect(await store.bytes()).toBeGreaterThan(bytes);
+});
+
+it('has the history rebuilt if its file was deleted while no thread ran', async () => {
+  await store.write([batch]);
+  await endIdleThread();
+  rmSync(file);
+  await expect(store.write([batch])).rejects.toMatchObject({ code: 'unavailable' });
+  expect(replacements).toEqual(['the file was deleted']);
+  expect(await store.progress()).toBe(0);
 });
 
 it('does not write a batch for a damaged file into the new one', async () => {

@@ -44,9 +44,11 @@ export class HistoryTrimmer {
       // An external etcd has no such setting, and a store without a leader is asked again next time.
       const ofCluster = await clusterMaxAgeMs().catch(() => 0);
       const keptFrom = time.wallMs() - Math.min(maxAgeMs, ofCluster || Infinity);
-      let hasRemoved = true;
-      while (hasRemoved && !this.#isStopped)
-        hasRemoved = await store.removeOldest(keptFrom, maxBytes);
+      if (this.#isStopped) return;
+      const [oldestAt, bytes] = await Promise.all([store.oldestAt(), store.bytes()]);
+      let mayHaveMore = oldestAt < keptFrom || bytes > maxBytes;
+      while (mayHaveMore && !this.#isStopped)
+        mayHaveMore = await store.removeOldest(keptFrom, maxBytes);
     } catch (thrown) {
       logger.failed('remove old history', { error: String(thrown) }, 'error');
     }

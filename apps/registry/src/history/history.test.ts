@@ -8,9 +8,8 @@ import { keys, type AddressRecord, type RevisionEvents } from '@skein/contracts'
 import { silentLogger } from '@skein/messaging';
 import { endpointRecord, hostRecord, networkRecord } from '../../../../libs/registry/test/records';
 import type { HistoryStore } from './history-store';
-import { connectHistory } from './history-thread';
 import { HistoryWriter } from './history-writer';
-import { sameThread } from '../../test/same-thread';
+import { historyIn } from '../../test/same-thread';
 
 const sortable = '4-0a010002';
 let folder: string;
@@ -18,7 +17,7 @@ let store: HistoryStore;
 let writer: HistoryWriter;
 
 async function open(): Promise<void> {
-  store = connectHistory(sameThread(join(folder, 'history.db')), () => undefined);
+  store = historyIn(join(folder, 'history.db'));
   const networkName = (): string => 'web';
   const endpointName = (id: string): string => `name-of-${id}`;
   writer = new HistoryWriter({ store, logger: silentLogger, networkName, endpointName });
