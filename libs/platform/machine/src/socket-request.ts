@@ -1,5 +1,4 @@
-// One HTTP request over a Unix socket, for commands and small processes. Loading `undici` would
-// double their time or their memory.
+// One HTTP request over a Unix socket, for commands and small processes.
 
 import { once } from 'node:events';
 import { request, type IncomingMessage, type RequestOptions } from 'node:http';

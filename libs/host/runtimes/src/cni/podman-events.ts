@@ -37,6 +37,6 @@ export async function podmanLabels(
     }
     return undefined;
   } finally {
-    await client.destroy();
+    client.close();
   }
 }

@@ -1,10 +1,10 @@
 // The inspections of Podman's containers. Its list lacks variables, exposed ports and options. These never change, so a container is
 // inspected again only for an endpoint that its last inspection did not have.
 
-import type { Client } from 'undici';
 import * as z from 'zod';
 import type { Inspected } from '../container-listing';
 import { keepsData, mountsSchema } from '../projects/kept-data';
+import type { SocketClient } from '../socket-client';
 import { getFromPodman } from './podman-api';
 
 /** A container in Podman's list. */
@@ -59,7 +59,7 @@ export class PodmanInspections {
   /** By container: its networks, and those of them in which Podman serves names. */
   #withDns = new Map<string, { readonly all: string; readonly names: string[] }>();
 
-  constructor(private readonly client: Client) {}
+  constructor(private readonly client: SocketClient) {}
 
   keepOnly(containers: readonly Listed[]): void {
     const ids = new Set(containers.map(({ Id }) => Id));

@@ -29,5 +29,5 @@ export async function findNameServers(
       return [];
     })
     .then((servers) => names.useServers(netns, servers))
-    .finally(() => void client.destroy());
+    .finally(() => client.close());
 }

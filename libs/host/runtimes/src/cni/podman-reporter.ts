@@ -10,7 +10,6 @@ import { report, type Report } from '@skein/problems';
 import { cniIdStart, givenNames, hostnameLabels, nameInNetwork, projectNameOf } from '@skein/share';
 import { isContainerId } from '@skein/share';
 import type { NameFeed } from '@skein/resolver';
-import type { Client } from 'undici';
 import * as z from 'zod';
 import { endpointNames } from '../docker/plugin-core';
 import { containerReadiness } from '../container-readiness';
@@ -22,6 +21,7 @@ import { portLabels } from '../services/published-ports';
 import type { RuntimePlugin, RuntimeSettings } from '../runtime-plugin';
 import { interfaceDigest, interfaceDigestIn, uidOf } from './container-interfaces';
 import { portsOf, portsSchema } from './netavark-call';
+import type { SocketClient } from '../socket-client';
 import { getFromPodman, podmanClient, podmanImages } from './podman-api';
 import { PodmanInspections } from './podman-inspections';
 import { isJobPolicy } from '../restart-policy';
@@ -76,8 +76,8 @@ export class PodmanReporter implements RuntimePlugin {
   problems: readonly Report[] = [];
   /** When the last list was asked for. Podman answers only when no container is being started. */
   listedAtMs = -Infinity;
-  readonly #client: Client;
-  readonly #listClient: Client;
+  readonly #client: SocketClient;
+  readonly #listClient: SocketClient;
   readonly #inspections: PodmanInspections;
   readonly #images: ImageLabels;
   #cancel: (() => void) | undefined;
@@ -98,7 +98,7 @@ export class PodmanReporter implements RuntimePlugin {
   }
 
   connect(cluster: Pick<ClusterSide, 'describe'>): void {
-    if (this.#client.destroyed) return;
+    if (this.#client.isClosed) return;
     const pauseMs = Math.max(leastPauseMs, this.#listed * pausePerContainerMs);
     const report = (): void => void this.reportAll(cluster).then(() => this.connect(cluster));
     this.#cancel = this.options.time.after(pauseMs, report, pauseMs === leastPauseMs);
@@ -114,7 +114,8 @@ export class PodmanReporter implements RuntimePlugin {
 
   async stop(): Promise<void> {
     this.#cancel?.();
-    await Promise.all([this.#client.destroy(), this.#listClient.destroy()]);
+    this.#client.close();
+    this.#listClient.close();
   }
 
   /** Never rejects. Does not call Podman without need, since a call starts its service. */
@@ -265,7 +266,7 @@ export class PodmanReporter implements RuntimePlugin {
 
   #log(thrown: unknown): undefined {
     const fault = String(thrown).slice(0, maxFaultLength);
-    if (this.#client.destroyed) return;
+    if (this.#client.isClosed) return;
     const level = fault === this.#fault ? 'debug' : 'warn';
     this.#fault = fault;
     this.options.logger.failed('report the containers of Podman', { fault }, level);

@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { elapsed } from '@skein/basics';
 import { writeMarker } from '@skein/machine';
-import type { Client } from 'undici';
 import * as z from 'zod';
 import type { Needs } from '../needs';
+import type { SocketClient } from '../socket-client';
 import { callPodman, getFromPodman, podmanClient } from './podman-api';
 import type { RefusedStarts } from '../refused-starts';
 import type { DownContainer } from '../runtime-plugin';
@@ -100,13 +100,13 @@ export class PodmanRestarts {
       } catch (thrown) {
         logger.failed("list Podman's containers", { fault: String(thrown) });
       } finally {
-        await client.destroy();
+        client.close();
       }
     } while (this.#waiting.size > 0);
     this.#retrying = undefined;
   }
 
-  async #startWaiting(client: Client): Promise<void> {
+  async #startWaiting(client: SocketClient): Promise<void> {
     const { refused: starts, isDrained, logger } = this.options;
     const refused = [...this.#waiting];
     const idle = await idleContainers(client);
@@ -158,7 +158,7 @@ function waitsFor(container: Container, refusedId: string): boolean {
   return [Id, ...(Dependencies ?? [])].includes(refusedId);
 }
 
-async function idleContainers(client: Client): Promise<Container[]> {
+async function idleContainers(client: SocketClient): Promise<Container[]> {
   const listed = listSchema.parse(await getFromPodman(client, 'containers/json?all=true'));
   const containers: Container[] = [];
   for (const { Id, PodName: pod } of listed.filter(({ State }) => idleStates.includes(State))) {

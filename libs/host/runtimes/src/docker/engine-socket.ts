@@ -1,8 +1,9 @@
 // HTTP requests to the Docker engine over its socket.
 
+import type { IncomingMessage } from 'node:http';
 import { SkeinError } from '@skein/contracts';
 import { refuseActivation } from '@skein/machine';
-import { buildConnector, Pool } from 'undici';
+import { SocketClient } from '../socket-client';
 import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engine-api';
 
 /**
@@ -10,49 +11,43 @@ import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engi
  * missing.
  */
 const changeTimeoutMs = 300_000;
+/** The engine answers only when it has the container's lock. */
+const holdTimeoutMs = 300_000;
 const maxEventBytes = 1_048_576;
 
 export class EngineSocket implements EngineConnection {
-  readonly #pool: Pool;
+  readonly #client: SocketClient;
 
   /** `connections`: null for as many as there are requests. */
   constructor(socketPath: string, connections: number | null = 4) {
-    const open = buildConnector({ socketPath });
-    const connect: typeof open = (options, opened) =>
-      void refuseActivation(socketPath).then(
-        () => open(options, opened),
-        (refusal: Error) => opened(refusal, null),
-      );
-    this.#pool = new Pool('http://docker', { connect, connections });
+    this.#client = new SocketClient(socketPath, {
+      connections: connections ?? Infinity,
+      timeoutMs: callTimeoutMs,
+      beforeConnect: () => refuseActivation(socketPath),
+    });
   }
 
-  close(): Promise<void> {
-    return this.#pool.destroy();
+  async close(): Promise<void> {
+    this.#client.close();
   }
 
   async hold(path: string, signal: AbortSignal): Promise<boolean> {
-    const { statusCode, body } = await this.#pool.request({
-      method: 'GET',
+    const answer = await this.#client.send({
       path,
       signal,
-      bodyTimeout: 0,
+      isStream: true,
+      headersTimeoutMs: holdTimeoutMs,
     });
-    body.on('error', () => undefined);
-    if (statusCode !== 200) await body.dump();
-    return statusCode !== 404;
+    if (answer.statusCode !== 200) answer.resume();
+    return answer.statusCode !== 404;
   }
 
   async *lines(path: string, signal: AbortSignal): AsyncGenerator<string> {
-    const { statusCode, body } = await this.#pool.request({
-      method: 'GET',
-      path,
-      headersTimeout: 0,
-      bodyTimeout: 0,
-      signal,
-    });
-    if (statusCode !== 200) throw await failureOf('GET', path, statusCode, body);
+    const asked = { path, signal, isStream: true, headersTimeoutMs: Infinity };
+    const answer = await this.#client.send(asked);
+    if (answer.statusCode !== 200) throw await this.#failureOf('GET', path, answer);
     let rest = '';
-    for await (const chunk of body) {
+    for await (const chunk of answer.setEncoding('utf8')) {
       rest += String(chunk);
       const lines = rest.split('\n');
       rest = lines.pop() ?? '';
@@ -64,34 +59,19 @@ export class EngineSocket implements EngineConnection {
 
   async request({ method, path, body, or404 = false, timeoutMs }: EngineRequest): Promise<unknown> {
     const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-    const answer = await this.#pool.request({
-      method,
-      path,
-      signal,
-      headersTimeout: method === 'GET' ? callTimeoutMs : changeTimeoutMs,
-      bodyTimeout: callTimeoutMs,
-      ...(body === undefined
-        ? {}
-        : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
-    });
-    const { statusCode } = answer;
-    if (statusCode === 404 && or404) {
-      await answer.body.dump();
-      return null;
-    }
-    if (statusCode >= 300) throw await failureOf(method, path, statusCode, answer.body);
-    const text = await answer.body.text();
-    return text === '' ? null : JSON.parse(text);
+    const headersTimeoutMs = method === 'GET' ? callTimeoutMs : changeTimeoutMs;
+    const answer = await this.#client.send({ method, path, body, signal, headersTimeoutMs });
+    const { statusCode = 0 } = answer;
+    const isMissing = statusCode === 404 && or404;
+    if (statusCode >= 300 && !isMissing) throw await this.#failureOf(method, path, answer);
+    const text = await this.#client.text(answer);
+    return isMissing || text === '' ? null : JSON.parse(text);
   }
-}
 
-async function failureOf(
-  method: string,
-  path: string,
-  status: number,
-  body: { text(): Promise<string> },
-): Promise<SkeinError> {
-  const detail = (await body.text()).slice(0, 500);
-  const message = `the engine answered ${method} ${path} with ${status}: ${detail.trim()}`;
-  return new SkeinError('unavailable', message, { facts: { status } });
+  async #failureOf(method: string, path: string, answer: IncomingMessage): Promise<SkeinError> {
+    const { statusCode: status = 0 } = answer;
+    const detail = (await this.#client.text(answer)).slice(0, 500);
+    const message = `the engine answered ${method} ${path} with ${status}: ${detail.trim()}`;
+    return new SkeinError('unavailable', message, { facts: { status } });
+  }
 }

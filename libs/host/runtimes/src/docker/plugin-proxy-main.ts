@@ -8,6 +8,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readlinkSync, rmSync, statSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import {
   connected,
   listenAt,
@@ -29,6 +30,8 @@ const isInstalled = /\/skein-(agent|plugin-proxy)\.service$/m.test(
 );
 let seenAt = performance.now();
 let hasSuccessor = false;
+/** It ends with the agent. A new connection for each check would wake the agent each time. */
+let agent: Socket | null = null;
 const agentUnit = async (): Promise<UnitState | undefined> =>
   isInstalled ? unitState('skein-agent.service').catch(() => undefined) : undefined;
 const presence = new AgentPresence({ agentSocket, time: systemTime, unitState: agentUnit });
@@ -44,8 +47,10 @@ async function start(): Promise<void> {
 
 /** `ino`: the inode of this proxy's socket. */
 async function check(ino: number): Promise<void> {
-  const agent = await connected(agentSocket);
-  agent?.destroy();
+  if (agent?.destroyed !== false || !existsSync(agentSocket)) {
+    agent?.destroy();
+    agent = (await connected(agentSocket))?.resume() ?? null;
+  }
   if (agent !== null) seenAt = performance.now();
   presence.follow(agent !== null);
   const isReplaced = statSync(engineSocket, { throwIfNoEntry: false })?.ino !== ino;

@@ -1,0 +1,94 @@
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer, type Server, type ServerResponse } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { SocketClient, type SocketClientOptions, type SocketRequest } from './socket-client';
+
+let folder: string;
+let server: Server;
+let client: SocketClient;
+let connections: number;
+
+const answers: Record<string, (response: ServerResponse) => void> = {
+  '/text': (response) => response.end('é'.repeat(50_000)),
+  '/silent': () => undefined,
+  '/stalled': (response) => response.write('a'),
+  '/closed': (response) => response.destroy(),
+  '/cut': (response) => response.write('a', () => response.destroy()),
+};
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'skein-client-'));
+  connections = 0;
+  server = createServer(({ url = '' }, response) => answers[url]?.(response));
+  server.on('connection', () => (connections += 1));
+  await once(server.listen(join(folder, 'socket')), 'listening');
+});
+afterEach(() => {
+  client.close();
+  server.close().closeAllConnections();
+  rmSync(folder, { recursive: true });
+});
+
+function open(options: Partial<SocketClientOptions> = {}): void {
+  client = new SocketClient(join(folder, 'socket'), { timeoutMs: 600_000, ...options });
+}
+
+const get = async (path: string, more: Partial<SocketRequest> = {}): Promise<string> =>
+  client.text(await client.send({ path, ...more }));
+
+it('sends many requests over its few connections', async () => {
+  open({ connections: 4 });
+  const texts = await Promise.all(Array.from({ length: 100 }, () => get('/text')));
+  expect(new Set(texts)).toEqual(new Set(['é'.repeat(50_000)]));
+  expect(connections).toBe(4);
+});
+
+it.each([
+  ['/text', { maxBytes: 99_999 }, 'more than 99999 bytes'],
+  ['/silent', { timeoutMs: 20 }, 'no answer within 20 ms'],
+  ['/stalled', { timeoutMs: 20 }, 'the answer has stalled'],
+  ['/closed', {}, 'socket hang up'],
+  ['/cut', {}, 'aborted'],
+  ['/a b', {}, 'invalid path'],
+])('fails for %s with %j, and frees the connection', async (path, options, message) => {
+  open(options);
+  const more = path === '/stalled' ? { headersTimeoutMs: Infinity } : {};
+  for (let time = 0; time < 2; time += 1) await expect(get(path, more)).rejects.toThrow(message);
+});
+
+it('makes no connection that is refused beforehand, and asks again for the next', async () => {
+  let isStopped = true;
+  open({
+    beforeConnect: async () => {
+      if (isStopped) throw new Error('the engine is stopped');
+    },
+  });
+  await expect(get('/text')).rejects.toThrow('the engine is stopped');
+  isStopped = false;
+  await get('/text');
+  expect(connections).toBe(1);
+});
+
+it('aborts a request that waits for its turn, and one that runs', async () => {
+  open();
+  const [running, waiting] = [new AbortController(), new AbortController()];
+  await client.send({ path: '/stalled', signal: running.signal });
+  const second = get('/text', { signal: waiting.signal });
+  const third = get('/text');
+  waiting.abort(new Error('too late'));
+  await expect(second).rejects.toThrow('too late');
+  running.abort();
+  expect(await third).toHaveLength(50_000);
+});
+
+it('fails all requests when it is closed', async () => {
+  open();
+  const asked = Promise.allSettled([get('/silent'), get('/silent')]);
+  client.close();
+  const failed = { status: 'rejected', reason: { message: 'the client is closed' } };
+  expect(await asked).toMatchObject([failed, failed]);
+  await expect(get('/text')).rejects.toThrow('the client is closed');
+});
