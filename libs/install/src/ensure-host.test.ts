@@ -86,16 +86,22 @@ describe('the files of a host', () => {
   });
 
   it.each([
-    ['a single manager', { managers: [h1] }, ['ping_max: 10']],
+    ['a single manager', { managers: [h1] }, ['ping_interval: "2500ms"', 'ping_max: 3']],
     [
       'a current server',
       { managers: [h1, h2], hasRoutePings: true },
-      ['ping_max: 10', '  ping_max: 3', '  pool_size: -1'],
+      [
+        'ping_interval: "2500ms"',
+        'ping_max: 3',
+        '  ping_interval: "1s"',
+        '  ping_max: 3',
+        '  pool_size: -1',
+      ],
     ],
-    ['a server with one limit', { managers: [h1, h2] }, ['ping_max: 3']],
+    ['a server with one limit', { managers: [h1, h2] }, ['ping_interval: "1s"', 'ping_max: 3']],
   ])('let NATS wait for a stalled client, but not for a lost route, on %s', (_, more, lines) => {
     writeHost({ ...manager, host: { ...manager.host, ...more } as HostSetup['host'] }, machine);
-    expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *(ping_max|pool_size).*/gm)).toEqual(
+    expect(readFileSync(pathOf('nats.conf'), 'utf8').match(/^ *(ping_|pool_size).*/gm)).toEqual(
       lines,
     );
   });

@@ -39,10 +39,11 @@ const wideElectionTicks = 40;
 const wideRestMs = 450;
 
 /**
- * Unanswered pings, one a second, after which NATS closes a connection. Until then, requests are sent into the route to a lost server,
- * and to a frozen service. A client on a slow machine must survive a stall.
+ * NATS closes a connection after three unanswered pings. Until then, requests are sent into the
+ * route to a lost server, and to a frozen service. A client on a slow machine must survive a stall
+ * of ten seconds. Each connection has a timer of its own, which wakes the server.
  */
-const maxPings = { route: 3, client: 10 };
+const pingIntervals = { route: '1s', client: '2500ms' };
 
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
@@ -126,17 +127,18 @@ function natsConfiguration(place: ManagerPlace): string {
     .map((each) => `"nats-route://${hostAndPort(each.address, ports.routes)}"`);
   const certificate = `cert_file: "${natsFolder}/nats.pem", key_file: "${natsFolder}/nats.key"`;
   // An older server has one limit for both, and the routes decide.
-  const pings = hasRoutePings || routes.length === 0 ? maxPings.client : maxPings.route;
+  const pings = hasRoutePings || routes.length === 0 ? 'client' : 'route';
   // Such a server would open four routes to each other one, and ping them all. Skein's only account
   // uses one.
-  const routeOptions = hasRoutePings ? `\n  ping_max: ${maxPings.route}\n  pool_size: -1` : '';
+  const ofRoutes = `\n  ping_interval: "${pingIntervals.route}"\n  ping_max: 3\n  pool_size: -1`;
+  const routeOptions = hasRoutePings ? ofRoutes : '';
   return `server_name: "${hostId}"
 listen: "${hostAndPort(address, ports.nats)}"
 client_advertise: "${hostAndPort(listed, ports.nats)}"
 max_payload: 4MB
 write_deadline: "5s"
-ping_interval: "1s"
-ping_max: ${pings}
+ping_interval: "${pingIntervals[pings]}"
+ping_max: 3
 reconnect_error_reports: ${routeErrorEvery}
 lame_duck_duration: "30s"
 lame_duck_grace_period: "5s"

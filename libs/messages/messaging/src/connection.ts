@@ -11,7 +11,6 @@ import { hostOf, type Reach, type ServerChoice } from './server-choice';
 import { signIn } from './sign-in';
 import {
   defaultConnectTimeoutMs,
-  maxUnansweredPings,
   pingIntervalMs,
   reconnectWaitMs,
   type NatsSettings,
@@ -127,8 +126,6 @@ function connectOptions(settings: NatsSettings, deadline: Deadline): Parameters<
     ignoreAuthErrorAbort: true,
     ignoreClusterUpdates: true,
     reconnectDelayHandler: () => jitter(reconnectWaitMs),
-    pingInterval: pingIntervalMs,
-    maxPingOut: maxUnansweredPings,
     noAsyncTraces: true,
   };
 }

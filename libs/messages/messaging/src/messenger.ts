@@ -21,6 +21,7 @@ import { natsTransport } from './nats-transport';
 import { isOwnAddress } from './own-address';
 import type { RequestOptions } from './requester';
 import { ServerChoice, type Reach } from './server-choice';
+import { pingServer } from './server-pings';
 import { schemasOf } from './service-protocol';
 import type { NatsSettings } from './settings';
 import { drainOrEnd } from './subscription';
@@ -64,6 +65,16 @@ export class Messenger extends Conversations {
     const connection = await openConnection(settings, logger, choice);
     const messenger = new Messenger(connection, choice, settings, logger);
     void followStatus(connection, logger, (status) => messenger.#changed(status));
+    const stopPings = pingServer(
+      {
+        isConnected: () => messenger.connected,
+        ping: () => connection.flush(),
+        // While the connection drains, it refuses this and ends by itself.
+        leave: () => void connection.reconnect().catch(() => undefined),
+      },
+      systemTime,
+    );
+    void connection.closed().then(stopPings);
     void choice.keep({
       isClosed: () => connection.isClosed(),
       servers: () => (settings.isOneOfMany ? listedServers(connection) : learnServers(connection)),
