@@ -156,6 +156,7 @@ export class Gossip {
     this.#swim.onEvent((event) => {
       if (!('member' in event)) return;
       logger.info({ event: event.kind, member: event.member.name }, 'gossip');
+      this.options.mailbox.post({ kind: 'membersChanged' });
       if (event.kind === 'memberSuspect') void this.#lostHosts.check();
     });
     this.join(this.#awaited);

@@ -321,6 +321,10 @@ export class Host implements KernelPlace {
       nowMs: () => queue.nowMs,
       after: (ms, run) => void this.place.time.after(ms, run),
       send: (to, packet) => gossip.send(this.id, idOfAddress(to), packet),
+      stepped: ({ events }) => {
+        if (events.some((event) => 'member' in event))
+          this.agent?.state.mailbox.post({ kind: 'membersChanged' });
+      },
     });
     this.gossip.start();
   }

@@ -215,6 +215,8 @@ export class Agent {
         this.reconciler.lostHosts = event.hosts;
         this.endpoints.lostHosts = event.hosts;
         return mailbox.post({ kind: 'program', isWhole: true });
+      case 'membersChanged':
+        return this.heartbeats.expectNews();
       case 'save':
         return saved.note(event.change);
       case 'use':

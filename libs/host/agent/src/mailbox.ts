@@ -42,7 +42,7 @@ export type AgentEvent =
   // From the other hosts.
   | { readonly kind: 'frame'; readonly networkId: string; from: string; bytes: Uint8Array }
   | { readonly kind: 'hostsLost'; readonly hosts: ReadonlySet<string> }
-  | { readonly kind: 'handshakesRead' }
+  | { readonly kind: 'handshakesRead' | 'membersChanged' }
   // From the host and its kernel.
   | { readonly kind: 'registrationChanged' }
   | { readonly kind: 'kernelRead'; readonly look: Look }

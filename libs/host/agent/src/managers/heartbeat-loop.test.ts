@@ -121,6 +121,22 @@ describe('a quiet time', () => {
     expect(asked).toEqual(['heartbeat']);
   });
 
+  it('takes one look a second, and one heartbeat in five seconds', async () => {
+    answers = Array(20).fill({ revision: 1, registerAgain: false, leaseMs: 5_000, restMs: 5_000 });
+    const endMs = now + 60_000;
+    let looks = 0;
+    for (; now < endMs; looks += 1) await next();
+    expect([looks, asked.length]).toEqual([60, 12]);
+  });
+
+  it('ends within half a second when gossip has news, however much follows', async () => {
+    const dueMs = now + 500;
+    heartbeats.expectNews();
+    now += 400;
+    heartbeats.expectNews();
+    expect(timers.map(({ at }) => at)).toEqual([dueMs]);
+  });
+
   it('ends at once when the registry calls', async () => {
     await heartbeats.beatNow();
     expect([asked, timers.length]).toEqual([['heartbeat'], 1]);

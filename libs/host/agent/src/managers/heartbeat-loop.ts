@@ -33,6 +33,10 @@ export interface HeartbeatLoopOptions {
 }
 
 export const heartbeatMs = 500;
+/** How often a quiet host looks for news. It shares the tick of the host's other checks. */
+const quietLookMs = 1_000;
+/** Less than 1, so that the look before the last one does not end the quiet time if it is late. */
+const lastLookShare = 0.9;
 const registrationPauses = { from: 200, to: 3_000 };
 const registrationTimeoutMs = 3_000;
 /** Short, so that a registry that does not respond can't make the lease expire before its successor renews it. */
@@ -62,6 +66,8 @@ export class HeartbeatLoop {
   #quiet: { readonly untilMs: number; readonly news: string } | undefined;
   /** A heartbeat was asked for while one was on its way, so the host must not become quiet. */
   #isCalled = false;
+  /** The next look of a quiet host has been brought forward. */
+  #expectsNews = false;
   #beating: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: HeartbeatLoopOptions) {}
@@ -114,6 +120,14 @@ export class HeartbeatLoop {
       this.#beating = this.#beat();
     }
     return this.#beating;
+  }
+
+  /** Gossip has news. A quiet host reports it as soon as any other host would. */
+  expectNews(): void {
+    if (this.#quiet === undefined || this.#cancel === undefined || this.#expectsNews) return;
+    this.#expectsNews = true;
+    this.#cancel();
+    this.#after(heartbeatMs);
   }
 
   /** Invariant (P6): a quiet host gets a lease before it confirms its first fenced endpoint. */
@@ -171,13 +185,15 @@ export class HeartbeatLoop {
   /** Returns whether the registry has accepted a request, dismissed the host, or expects none. */
   async #tryBeat(): Promise<boolean> {
     this.#cancel = undefined;
+    this.#expectsNews = false;
     try {
       if (this.#isRegistered) await this.#heartbeat();
       else await this.#register();
       this.#failures = 0;
       this.#lastCode = undefined;
       this.#lastFailure = 'registering again';
-      this.#after(this.#isRegistered ? heartbeatMs : 0);
+      const waitMs = this.#quiet === undefined ? heartbeatMs : quietLookMs;
+      this.#after(this.#isRegistered ? waitMs : 0);
       return true;
     } catch (thrown) {
       const refusal = refusalOf(thrown);
@@ -254,7 +270,7 @@ export class HeartbeatLoop {
     // A registry that does not know this boot tells its version only at the registration.
     if (!reply.registerAgain && isTooOld(reply)) throw managersTooOld();
     // The last turn of the quiet time sends the next heartbeat.
-    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - heartbeatMs;
+    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - quietLookMs * lastLookShare;
     this.#quiet = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;
     this.#isDrained = reply.isDraining === true;
