@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ShareChanges } from '@skein/agent';
-import { Rounds } from '@skein/basics';
+import { every, Rounds } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
 import { admissionsName, readOwnFile } from '@skein/machine';
 import type { UserSandboxes } from '@skein/netlink';
@@ -42,14 +42,15 @@ export class RootlessPlugin {
   /** Since when the namespace of each endpoint has had no process. */
   #emptySince = new Map<string, number>();
   #isConnected = false;
+  #hasWorkLeft = false;
+  #cancelSweeps: (() => void) | undefined;
 
   constructor(private readonly options: RootlessPluginOptions) {
     const { folder, sandboxes, time } = options;
     const callerOf = (socket: Parameters<UserSandboxes['callerOf']>[0]) =>
       this.#users.get(sandboxes.callerOf(socket));
     this.#socket = new CallSocket({ folder, callerOf, time });
-    const pauseMs = { from: sweepMs, to: sweepMs };
-    this.#sweeps = new Rounds(() => this.#trySweep(), { time, pauseMs });
+    this.#sweeps = new Rounds(() => this.#trySweep(), { time });
   }
 
   get problems(): Report[] {
@@ -82,10 +83,15 @@ export class RootlessPlugin {
     if (this.#isConnected) return;
     this.#isConnected = true;
     for (const user of this.#users.values()) user.connect(this.options.endpoints.side);
+    this.#cancelSweeps = every(this.options.time, sweepMs, () => {
+      const isNeeded = this.#hasWorkLeft || this.#users.size > 0;
+      if (isNeeded && !this.#sweeps.isRunning) void this.#sweeps.run();
+    });
     void this.#sweeps.run();
   }
 
   stop(): void {
+    this.#cancelSweeps?.();
     this.#socket.close();
     void this.#sweeps.stop();
     for (const { reporter } of this.#users.values()) void reporter.stop();
@@ -122,16 +128,16 @@ export class RootlessPlugin {
     return !networks.includes(network) || (name ?? user) !== user;
   }
 
-  /** Resolves to true if another sweep must follow. */
-  async #trySweep(): Promise<boolean> {
+  async #trySweep(): Promise<void> {
     try {
-      return (await this.#sweep()) || this.#users.size > 0;
+      this.#hasWorkLeft = await this.#sweep();
     } catch (thrown) {
       this.options.logger.failed('clean up after rootless containers', { fault: String(thrown) });
-      return true;
+      this.#hasWorkLeft = true;
     }
   }
 
+  /** Resolves to true if containers of users run. */
   async #sweep(): Promise<boolean> {
     const { endpoints, sandboxes, logger } = this.options;
     const running = await endpoints.list(userIdStart);
