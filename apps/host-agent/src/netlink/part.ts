@@ -1,11 +1,22 @@
 // The real kernel, and the watch that tells when something in it has changed.
 
+import { every } from '@skein/basics';
+import { systemTime } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
+import { loadLibc } from '@skein/netlink';
 import type { AgentFiles } from '../files/part';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import { AnnouncingKernel } from './announcing-kernel';
 import { NetlinkWatch } from './netlink-watch';
+
+const trimEveryMs = 60_000;
+
+/** The compilers and the readings of the kernel leave free blocks that glibc would keep for good. */
+async function trimMemory(): Promise<void> {
+  const libc = await loadLibc().catch(() => undefined);
+  libc?.mallocTrim?.(0);
+}
 
 export function netlinkPart(
   { netnsDir, netnsPrefix }: HostAgentConfig,
@@ -16,11 +27,16 @@ export function netlinkPart(
     files.tunnel.privateKeyOf(publicKey) ?? files.deviceKey.privateKeyOf(publicKey);
   const kernel = new AnnouncingKernel({ netnsDir, netnsPrefix, privateKeyOf }, logger);
   const watch = new NetlinkWatch((netns) => kernel.pathOf(netns), logger);
+  let cancelTrims: (() => void) | undefined;
   return {
     kernel,
     watch,
-    start: () => watch.start(),
+    start: () => {
+      cancelTrims = every(systemTime, trimEveryMs, () => void trimMemory());
+      return watch.start();
+    },
     stop: () => {
+      cancelTrims?.();
       watch.stop();
       return kernel.close();
     },

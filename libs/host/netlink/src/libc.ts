@@ -2,6 +2,7 @@
 
 import { closeSync, openSync } from 'node:fs';
 import { getSystemErrorName, promisify } from 'node:util';
+import { tryOr } from '@skein/basics';
 
 /** The functions of libc that Node does not provide. Each returns -1 on failure. */
 export interface Libc {
@@ -19,6 +20,10 @@ export interface Libc {
   getsockopt(socket: number, level: number, option: number, value: Buffer, size: Buffer): number;
   connect(socket: number, address: Buffer, size: number): number;
   listen(socket: number, backlog: number): number;
+  /** `poll` of the C library. Each `pollfd` is two of these numbers. */
+  pollNow(descriptors: Int32Array, count: number, timeoutMs: 0): number;
+  /** Gives free memory back to the kernel. Only glibc keeps any, and has this function. */
+  mallocTrim: ((keptBytes: number) => number) | undefined;
   recv(socket: number, into: Uint8Array, size: number, flags: number): number;
   sendto(
     socket: number,
@@ -79,6 +84,8 @@ export function loadLibc(): Promise<Libc> {
       getsockopt: libc.func('int getsockopt(int, int, int, void *, void *)'),
       connect: libc.func('int connect(int, const uint8_t *, uint32_t)'),
       listen: libc.func('int listen(int, int)'),
+      pollNow: libc.func('int poll(void *, unsigned long, int)'),
+      mallocTrim: tryOr(() => libc.func('int malloc_trim(size_t)'), undefined),
       recv: libc.func('long recv(int, void *, size_t, int)'),
       sendto,
       sendtoLater: promisify(sendto.async.bind(sendto)) as Libc['sendtoLater'],
