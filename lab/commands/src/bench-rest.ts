@@ -7,7 +7,7 @@ import { figureTable, type BenchOptions } from './bench';
 import { runProof } from './verify-run';
 
 const method =
-  'three booted hosts with one container each; the processor time is that of a whole host, or for three managers that of Docker and Skein; --json has it by unit; of the failovers, the worst is shown';
+  'three booted hosts with one container each; the processor time is that of a whole host, or for three managers that of Docker and Skein; --json has it by unit; the row of projects compares with one project instead of Swarm; of the failovers, the worst is shown';
 
 export async function benchRestCommand(options: BenchOptions): Promise<void> {
   const { run, json, vs, quick, duration: seconds = quick ? 10 : 60 } = options;

@@ -13,6 +13,7 @@ const AF_NETLINK = 16;
 const SOCK_RAW = 3;
 const SOL_NETLINK = 270;
 const NETLINK_LISTEN_ALL_NSID = 8;
+const POLLIN = 1;
 const AF_BRIDGE = 7;
 const RTM_NEWNEIGH = 28;
 const RTM_DELNEIGH = 29;
@@ -44,6 +45,8 @@ const firewall: Topic = { protocol: 12, groups: 0x40, includesPeers: false };
 const hostPath = '/proc/self/ns/net';
 /** More than a socket's usual buffer holds. Ends the reading if changes arrive faster than they are read. */
 const maxMessagesPerRead = 1_000;
+/** Nothing announces that the file of a namespace is deleted. If there are more, they take turns. */
+const filesPerCheck = 16;
 
 interface Watched {
   readonly sockets: readonly number[];
@@ -52,10 +55,11 @@ interface Watched {
 }
 
 export class NetlinkWatch implements ChangeWatch {
-  /** By path of the namespace. */
+  /** By namespace. */
   readonly #watched = new Map<string, Watched>();
   #libc: Libc | undefined;
   #hasWarned = false;
+  #checks = 0;
 
   constructor(
     private readonly pathOf: (netns: string) => string,
@@ -69,41 +73,50 @@ export class NetlinkWatch implements ChangeWatch {
 
   stop(): void {
     this.#libc = undefined;
-    for (const path of this.#watched.keys()) this.#close(path);
+    for (const netns of this.#watched.keys()) this.release(netns);
   }
 
   changed(namespaces: ReadonlySet<string>): string[] {
     const libc = this.#libc;
     if (libc === undefined) return [...namespaces];
-    const pathOf = (netns: string): string => (netns === hostNetns ? hostPath : this.pathOf(netns));
-    const paths = new Set([...namespaces].map(pathOf));
-    for (const path of this.#watched.keys()) if (!paths.has(path)) this.#close(path);
-    return [...namespaces].filter((netns) => this.#takeChanges(libc, pathOf(netns)));
+    for (const netns of this.#watched.keys()) if (!namespaces.has(netns)) this.release(netns);
+    const sockets = [...this.#watched.values()].flatMap((watched) => watched.sockets);
+    const changed = new Set(
+      readyAmong(libc, sockets).filter((socket) => takeMessages(libc, socket)),
+    );
+    const turns = Math.ceil(namespaces.size / filesPerCheck);
+    this.#checks += 1;
+    return [...namespaces].filter((netns, at) => {
+      const watched = this.#watched.get(netns);
+      const isItsTurn = (this.#checks + at) % turns === 0;
+      const isSame =
+        watched !== undefined && (!isItsTurn || watched.inode === this.#inodeOf(netns));
+      if (isSame) return watched.sockets.some((socket) => changed.has(socket));
+      this.release(netns);
+      this.#open(libc, netns);
+      return true;
+    });
   }
 
   release(netns: string): void {
-    this.#close(this.pathOf(netns));
+    for (const socket of this.#watched.get(netns)?.sockets ?? []) closeSync(socket);
+    this.#watched.delete(netns);
   }
 
-  #close(path: string): void {
-    for (const socket of this.#watched.get(path)?.sockets ?? []) closeSync(socket);
-    this.#watched.delete(path);
+  #fileOf(netns: string): string {
+    return netns === hostNetns ? hostPath : this.pathOf(netns);
   }
 
-  #takeChanges(libc: Libc, path: string): boolean {
-    const watched = this.#watched.get(path);
-    const inode = statSync(path, { throwIfNoEntry: false })?.ino;
-    if (watched !== undefined && watched.inode === inode) {
-      return watched.sockets.map((socket) => takeMessages(libc, socket)).includes(true);
-    }
-    this.#close(path);
-    if (inode !== undefined) this.#open(libc, path, inode);
-    return true;
+  #inodeOf(netns: string): number | undefined {
+    return statSync(this.#fileOf(netns), { throwIfNoEntry: false })?.ino;
   }
 
-  #open(libc: Libc, path: string, inode: number): void {
+  #open(libc: Libc, netns: string): void {
+    const path = this.#fileOf(netns);
+    const inode = this.#inodeOf(netns);
+    if (inode === undefined) return;
     const sockets: number[] = [];
-    this.#watched.set(path, { sockets, inode });
+    this.#watched.set(netns, { sockets, inode });
     const topics = path === hostPath ? [firewall] : [firewall, devices];
     try {
       inNamespace(libc, path, () => {
@@ -117,13 +130,26 @@ export class NetlinkWatch implements ChangeWatch {
       });
     } catch (thrown) {
       // The namespace may not be watched, so it counts as changed every time.
-      this.#close(path);
+      this.release(netns);
       if (this.#hasWarned || !String(thrown).includes('EPERM')) return;
       this.#hasWarned = true;
       const facts = { fault: String(thrown), remedy: 'give the agent CAP_NET_BROADCAST' };
       this.logger?.warn(facts, 'cannot watch the kernel for changes: reading it at each check');
     }
   }
+}
+
+/** Returns the sockets that have a message or an error, or all if the kernel does not tell. */
+function readyAmong(libc: Libc, sockets: readonly number[]): readonly number[] {
+  // A `pollfd` is a descriptor, and 16 bits each for the wanted and the returned events.
+  const descriptors = new Int32Array(sockets.length * 2);
+  const events = new Int16Array(descriptors.buffer);
+  for (const [at, socket] of sockets.entries()) {
+    descriptors[at * 2] = socket;
+    events[at * 4 + 2] = POLLIN;
+  }
+  if (libc.pollNow(descriptors, sockets.length, 0) < 0) return sockets;
+  return sockets.filter((_, at) => events[at * 4 + 3] !== 0);
 }
 
 /** Empties the socket. Returns whether it had messages that matter, or has lost some because it was full. */

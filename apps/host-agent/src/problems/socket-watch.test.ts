@@ -109,3 +109,26 @@ it.each([
     Array(count).fill(expect.stringContaining('keeps connecting to itself')),
   );
 });
+
+it('reads idle containers in turns, and one with new connections at each look', async () => {
+  const endpoints = Array.from({ length: 16 }, (_, at) => {
+    const sandbox = { netns: `/run/netns/c${at}` };
+    return { id: `e${at}`, name: `c${at}`, networkId: 'n1', addresses: [], sandbox };
+  });
+  const networks = [{ id: 'n1', name: 'shop', subnets: [] }];
+  const share = { networks, endpoints } as unknown as Share;
+  let look = 0;
+  let reads: string[] = [];
+  const read = async (netns: string): Promise<TcpState> => {
+    reads.push(netns);
+    const counts = { retransmitted: 0, opened: netns.endsWith('c0') ? look : 0, refused: 0 };
+    return { listeners: [], awaited: [], ...counts, attempts: { begun: 0, failed: 0, resets: 0 } };
+  };
+  const watch = new SocketWatch({ monotonicMs: () => look * 5_000 }, read);
+  for (; look < 33; look += 1) {
+    if (look === 30) reads = [];
+    await watch.problems(ownContainers(share, 'h1'), share);
+  }
+  expect(reads.filter((netns) => netns.endsWith('c0'))).toHaveLength(3);
+  expect([reads.length, new Set(reads).size]).toEqual([18, 16]);
+});

@@ -12,6 +12,8 @@ import type { OwnContainer } from './own-containers';
 interface Seen {
   readonly state: TcpState;
   readonly readAtMs: number;
+  /** The last look that found other sockets or counters than the one before. */
+  readonly changedAtMs: number;
   /** Since when it has these listening sockets. */
   readonly sinceMs: number;
   /** The last two looks since then that found new refusals. */
@@ -30,6 +32,8 @@ interface Wait {
 
 /** One takes about half a millisecond. */
 const readsPerLook = 20;
+/** Of these, for containers that have had no new connection or socket for `longStartMs`. */
+const idleReadsPerLook = 5;
 /** Most programs listen within this time of their start. */
 const longStartMs = 120_000;
 /** A program that has just started gets this long before even a fresh list names it. */
@@ -77,7 +81,11 @@ export class SocketWatch {
     this.#seen = new Map([...this.#seen].filter(([netns]) => sandboxes.has(netns)));
     const readAtOf = (netns: string): number => this.#seen.get(netns)?.readAtMs ?? 0;
     const oldestFirst = [...sandboxes].sort((a, b) => readAtOf(a) - readAtOf(b));
-    for (const netns of oldestFirst.slice(0, readsPerLook)) {
+    const isIdle = (netns: string): boolean =>
+      readAtOf(netns) - (this.#seen.get(netns)?.changedAtMs ?? 0) >= longStartMs;
+    const skipped = new Set(oldestFirst.filter(isIdle).slice(idleReadsPerLook));
+    const due = oldestFirst.filter((netns) => !skipped.has(netns));
+    for (const netns of due.slice(0, readsPerLook)) {
       const before = this.#seen.get(netns);
       const state = await this.read(netns, before?.state);
       if (state === null) this.#seen.delete(netns);
@@ -185,6 +193,7 @@ function nextSeen(before: Seen | undefined, state: TcpState, nowMs: number): See
     return {
       state,
       readAtMs: nowMs,
+      changedAtMs: nowMs,
       sinceMs: nowMs,
       refusedAtMs: [],
       refusedItselfAtMs: [],
@@ -201,7 +210,9 @@ function nextSeen(before: Seen | undefined, state: TcpState, nowMs: number): See
   const refusedItselfAtMs = hasRefusedItself(before.state, state)
     ? [...before.refusedItselfAtMs, nowMs].slice(-2)
     : before.refusedItselfAtMs;
-  return { ...before, state, readAtMs: nowMs, refusedAtMs, refusedItselfAtMs, waits };
+  const hasChanged = JSON.stringify(before.state) !== JSON.stringify(state);
+  const times = { readAtMs: nowMs, changedAtMs: hasChanged ? nowMs : before.changedAtMs };
+  return { ...before, state, ...times, refusedAtMs, refusedItselfAtMs, waits };
 }
 
 /** Returns the TCP ports to which published and mapped ports lead, by the id of the endpoint. */

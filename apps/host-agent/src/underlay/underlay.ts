@@ -62,7 +62,7 @@ const routesEveryMs = 30_000;
  * How long the tunnel address counts as present after it was found. Each heartbeat and each confirmed change asks for it, and the
  * search lists all links of the host, of which a container engine has one for each container.
  */
-const foundAddressMs = 2_000;
+const foundAddressMs = { least: 2_000, perAddress: 100, most: 10_000 };
 
 /**
  * Whether the kernel supports IPv6, which probes need. IPv6 may be disabled in this namespace, as
@@ -244,11 +244,14 @@ export function tunnelCheck(
   time: Pick<Time, 'monotonicMs'> = systemTime,
 ): () => Fault[] {
   const wanted = formatAddress(address(vtep));
-  let foundAt = -Infinity;
+  let foundUntilMs = -Infinity;
   return () => {
-    if (time.monotonicMs() - foundAt < foundAddressMs) return [];
-    if (addressesNow().includes(wanted)) {
-      foundAt = time.monotonicMs();
+    if (time.monotonicMs() < foundUntilMs) return [];
+    const addresses = addressesNow();
+    if (addresses.includes(wanted)) {
+      const { least, perAddress, most } = foundAddressMs;
+      const forMs = Math.min(most, Math.max(least, addresses.length * perAddress));
+      foundUntilMs = time.monotonicMs() + forMs;
       return [];
     }
     return [fault('tunnel_address_missing', { vtep }, {})];

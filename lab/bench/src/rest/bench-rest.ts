@@ -1,5 +1,6 @@
 // What a cluster costs while nothing happens: three booted hosts with a container each, first as a
-// Swarm and then with Skein, each with one manager and with three.
+// Swarm and then with Skein, each with one manager and with three. At last, one host gets many
+// Compose projects.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { addSmallHost, Hosts, joinCommandIn, system, withPackage } from '@skein/application';
@@ -34,6 +35,11 @@ type Measuring = (what: string) => Promise<Usage[]>;
 
 const ids = ['h1', 'h2', 'h3'] as const;
 const workers = ['h2', 'h3'] as const;
+const projects = 60;
+const composeFile = JSON.stringify({
+  services: { app: { image: 'busybox', command: 'sleep infinity', init: true } },
+  networks: { default: { driver: 'skein', ipam: { driver: 'skein' } } },
+});
 
 export async function benchRest(options: RestOptions): Promise<RestReport> {
   const { home, signal, hasSwarm, seconds, failovers, progress } = options;
@@ -59,8 +65,9 @@ export async function benchRest(options: RestOptions): Promise<RestReport> {
       ...world,
       startContainers: () => startContainers(hosts),
     });
+    const manyRows = await measureProjects(hosts, measure, options);
     const usage = { swarm, skein: { one, three } };
-    const rows = [...usageRows(usage), ...failoverRows];
+    const rows = [...usageRows(usage), ...manyRows, ...failoverRows];
     return { what: 'rest' as const, passed: rows.every(({ met }) => met !== false), rows, usage };
   }).finally(() => hosts.stop());
 }
@@ -71,6 +78,28 @@ async function startContainers(hosts: Hosts): Promise<void> {
     await eventually(() => hosts.on(host, start));
   }
   await eventually(() => hosts.on('h2', 'docker exec on-h2 ping -c 1 -W 2 on-h3'));
+}
+
+/** Compares the agent of one host with many idle projects and with one. */
+async function measureProjects(
+  hosts: Hosts,
+  measure: Measuring,
+  { seconds, signal }: RestOptions,
+): Promise<FigureRow[]> {
+  const name = 'processor time a minute';
+  await hosts.on('h3', `mkdir -p /root/idle; echo '${composeFile}' >/root/idle/compose.yml`);
+  const agentWith = async (from: number, count: number): Promise<Sample[]> => {
+    for (let project = from; project < count; project += 1)
+      await hosts.on('h3', `cd /root/idle; docker-compose -p idle${project} up -d`);
+    // The agent looks at a container more often in its first two minutes.
+    await delay(seconds * 1_000, undefined, { signal });
+    const usage = (await measure(`Compose projects: ${count}`)).at(-1);
+    return [{ [name]: usage?.cpuSecondsByUnit['skein-agent.service'] ?? NaN }];
+  };
+  const samples = { peer: await agentWith(0, 1), skein: await agentWith(1, projects) };
+  const title = `agent with ${projects} projects, against one`;
+  const measures: Measure[] = [{ name, unit: 's', goal: { of: 'ratio', atMost: 2 } }];
+  return rowsOf({ figure: title, title }, measures, samples);
 }
 
 /** The engines restart afterwards, so that nothing of Swarm stays in them. */
@@ -143,7 +172,7 @@ function usageRows({ swarm, skein: { one, three } }: RestReport['usage']): Figur
     ...rows('worker', [fewBytes, cpu(2), memory(80)], one.slice(1), swarm.one.slice(1)),
     ...rows(
       'three managers together',
-      [fewBytes, cpu(3), memory(730)],
+      [fewBytes, cpu(2.5), memory(600)],
       sumOf(three),
       sumOf(swarm.three),
     ),

@@ -54,6 +54,9 @@ export interface EngineLinkOptions
 const compareEveryMs = 10_000;
 /** After this long without an event, a call, a change of the share or a fault, there is only one comparison in this time. */
 const calmMs = 60_000;
+/** A comparison inspects each container, so a calm host with many of them compares less often. */
+const calmMsPerContainer = 5_000;
+const longestCalmMs = 300_000;
 const reconnectMs = 1_000;
 /** The containers of a starting engine wait for their names. */
 const reconnectToStartingMs = 200;
@@ -140,7 +143,9 @@ export class EngineLink {
   #compareIfDue(): void {
     if (this.#faults.size > 0) this.noteActivity();
     const nowMs = this.options.time.monotonicMs();
-    const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < calmMs;
+    const { holds } = this.options.pluginState;
+    const pauseMs = Math.min(longestCalmMs, Math.max(calmMs, holds.size * calmMsPerContainer));
+    const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < pauseMs;
     if (!isCalm && !this.#comparisons.isRunning) this.compare();
   }
 
