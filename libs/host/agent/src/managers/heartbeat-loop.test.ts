@@ -121,12 +121,12 @@ describe('a quiet time', () => {
     expect(asked).toEqual(['heartbeat']);
   });
 
-  it('takes one look a second, and one heartbeat in five seconds', async () => {
+  it('takes one look a second, and one heartbeat in four seconds', async () => {
     answers = Array(20).fill({ revision: 1, registerAgain: false, leaseMs: 5_000, restMs: 5_000 });
     const endMs = now + 60_000;
     let looks = 0;
     for (; now < endMs; looks += 1) await next();
-    expect([looks, asked.length]).toEqual([60, 12]);
+    expect([looks, asked.length]).toEqual([60, 15]);
   });
 
   it('ends within half a second when gossip has news, however much follows', async () => {

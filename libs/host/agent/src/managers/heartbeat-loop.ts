@@ -35,8 +35,6 @@ export interface HeartbeatLoopOptions {
 export const heartbeatMs = 500;
 /** How often a quiet host looks for news. It shares the tick of the host's other checks. */
 const quietLookMs = 1_000;
-/** Less than 1, so that the look before the last one does not end the quiet time if it is late. */
-const lastLookShare = 0.9;
 const registrationPauses = { from: 200, to: 3_000 };
 const registrationTimeoutMs = 3_000;
 /** Short, so that a registry that does not respond can't make the lease expire before its successor renews it. */
@@ -270,7 +268,7 @@ export class HeartbeatLoop {
     // A registry that does not know this boot tells its version only at the registration.
     if (!reply.registerAgain && isTooOld(reply)) throw managersTooOld();
     // The last turn of the quiet time sends the next heartbeat.
-    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - quietLookMs * lastLookShare;
+    const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - quietLookMs;
     this.#quiet = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;
     this.#isDrained = reply.isDraining === true;
