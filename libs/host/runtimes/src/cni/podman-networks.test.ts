@@ -11,13 +11,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { noLimit } from '@skein/agent';
 import { withGivenRegistry } from '@skein/agent/test';
 import { cniConfigurationOf, type Time } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
+import { PodmanFolder } from './podman-folder';
 import { PodmanNetworks } from './podman-networks';
 
 const network = (name: string, labels = {}) => ({ id: `n-${name}`, name, labels });
@@ -27,6 +28,7 @@ let folder: string;
 let enrolled: object[] | SkeinError;
 let joined: object[];
 let sent: object[];
+let timers: (() => void)[];
 let onSent = (): void => undefined;
 let networks: PodmanNetworks;
 
@@ -34,14 +36,14 @@ beforeEach(() => {
   stateDir = mkdtempSync(join(tmpdir(), 'skein-podman-'));
   folder = join(stateDir, 'networks');
   mkdirSync(folder);
-  [enrolled, joined, sent] = [[network('web')], [], []];
+  [enrolled, joined, sent, timers] = [[network('web')], [], [], []];
   const request = async ({ verb }: { verb: string }, body: object): Promise<object> => {
     if (verb !== 'enrolment')
       return (sent.push({ verb, ...body }), onSent(), { network: ofCompose });
     if (enrolled instanceof SkeinError) throw enrolled;
     return { networks: enrolled, mark: 'm' };
   };
-  const time: Time = { ...systemTime, after: () => () => undefined };
+  const time: Time = { ...systemTime, after: (_ms, run) => (timers.push(run), () => undefined) };
   const common = { hostId: 'h1', time, logger: silentLogger };
   const { endpoints } = withGivenRegistry({ time, request, share: () => ({ networks: joined }) });
   endpoints.cluster.connect();
@@ -63,6 +65,18 @@ async function filesWith(list: typeof enrolled, awaited = 'n-web'): Promise<stri
   await networks.awaitNetwork(awaited, noLimit);
   return readdirSync(folder).toSorted();
 }
+
+it('reads a watched folder only at each eighth turn', async () => {
+  connect('netavark');
+  await filesWith([]);
+  const lists = jest.spyOn(PodmanFolder.prototype, 'list');
+  for (let turn = 0; turn < 16; turn += 1) {
+    timers.at(-1)?.();
+    await new Promise(setImmediate);
+  }
+  expect(lists).toHaveBeenCalledTimes(2);
+  lists.mockRestore();
+});
 
 it('writes nothing on a host that neither init nor join has connected', async () => {
   expect(await filesWith([network('web')])).toEqual([]);

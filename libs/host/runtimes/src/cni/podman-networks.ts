@@ -4,7 +4,7 @@
 
 import type { FSWatcher } from 'node:fs';
 import type { ClusterSide, TimeLimit } from '@skein/agent';
-import { Mutex, Rounds } from '@skein/basics';
+import { every, Mutex, Rounds } from '@skein/basics';
 import { goesWithLastUser, SkeinError, type EnrolledNetwork } from '@skein/contracts';
 import type { Report } from '@skein/problems';
 import { Enrolment } from '../enrolment';
@@ -23,6 +23,8 @@ export interface PodmanNetworksOptions extends Needs<
 }
 
 const passEveryMs = 2_000;
+/** While the folder is watched and no work is left, this many regular passes are left out. */
+const skippedPasses = 7;
 
 export class PodmanNetworks {
   #cluster:
@@ -34,6 +36,8 @@ export class PodmanNetworks {
   /** One task at a time: a list from before a declaration would delete the new network. */
   readonly #mutex = new Mutex();
   readonly #passes: Rounds;
+  #cancelPasses: (() => void) | undefined;
+  #skips = 0;
   /** The last error, to log it only once. */
   #fault: string | undefined;
   problems: readonly Report[] = [];
@@ -59,11 +63,15 @@ export class PodmanNetworks {
     const file = noteFile(stateDir, 'podman-networks', logger);
     const used = new UsedNetworks({ ...this.options, engine: 'podman', enrolment, file });
     this.#cluster = { side, enrolment, used };
-    this.#passes.every(passEveryMs);
+    this.#cancelPasses = every(this.options.time, passEveryMs, () => {
+      if (this.#skips > 0) this.#skips -= 1;
+      else if (!this.#passes.isRunning) void this.#passes.run();
+    });
     void this.#passes.run();
   }
 
   stop(): void {
+    this.#cancelPasses?.();
     void this.#passes.stop();
     this.#watcher?.close();
     this.#cluster = undefined;
@@ -75,6 +83,7 @@ export class PodmanNetworks {
   }
 
   sendAgain(): void {
+    this.#skips = 0;
     this.#cluster?.used.reportAgain();
   }
 
@@ -83,6 +92,7 @@ export class PodmanNetworks {
     const setup = readPodmanSetup(this.options.stateDir);
     if (setup === undefined) return;
     this.#isOutdated = true;
+    this.#skips = 0;
     await this.options.endpoints.cluster.ask(() => this.#mutex.pass(() => this.#pass()), limit);
     const network = this.#cluster?.enrolment.networks?.find(({ id }) => id === networkId);
     if (network === undefined || goesWithLastUser(network)) return;
@@ -94,7 +104,8 @@ export class PodmanNetworks {
 
   /** Creates the network unless it exists. To be called for each container, since another host may have removed the network last. */
   async declare(declaration: Declaration, limit: TimeLimit): Promise<void> {
-    await this.#mutex.pass(async () => this.#cluster?.used.declare(declaration, limit));
+    const declare = async (): Promise<unknown> => this.#cluster?.used.declare(declaration, limit);
+    await this.#mutex.pass(declare).finally(() => (this.#skips = 0));
   }
 
   async #tryPass(): Promise<void> {
@@ -108,6 +119,7 @@ export class PodmanNetworks {
   async #pass(): Promise<void> {
     if (this.#cluster === undefined) return;
     const { side, enrolment, used } = this.#cluster;
+    this.#skips = 0;
     const setup = readPodmanSetup(this.options.stateDir);
     const folder = new PodmanFolder(setup ?? usualSetup);
     if (setup === undefined && (this.options.podmanSocket === undefined || !folder.exists)) return;
@@ -127,6 +139,8 @@ export class PodmanNetworks {
         (found ??= folder.list()).some((each) => standsFor(each, network)) ||
         folder.isDamaged(network.engineName),
     );
+    const isWatched = setup !== undefined && this.#watcher !== undefined;
+    if (isWatched && !this.#isOutdated && side.isShareKnown()) this.#skips = skippedPasses;
   }
 
   #update(folder: PodmanFolder, networks: readonly EnrolledNetwork[], side: ClusterSide): void {
