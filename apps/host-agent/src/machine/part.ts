@@ -14,6 +14,28 @@ import type { LateMessenger } from '../nats/late-messenger';
 
 /** The kernel makes room by dropping unanswered entries, so a full table is rarely seen. */
 const fullPart = 0.95;
+/** Tables below this part take turns, so that a look costs no more on a host with many networks. */
+const emptyPart = 0.01;
+const emptyTablesPerLook = 5;
+
+type Table = Awaited<ReturnType<typeof trackedConnections>>;
+
+/** Returns a function that reads the tables of these namespaces, and leaves out some empty ones. */
+export function tableReader(
+  read = trackedConnections,
+): (namespaces: readonly string[]) => Promise<Map<string, Table>> {
+  /** In the order of their turns. */
+  let empty: string[] = [];
+  return async (namespaces) => {
+    const skipped = empty.slice(emptyTablesPerLook).filter((netns) => namespaces.includes(netns));
+    const tables = new Map<string, Table>();
+    for (const netns of namespaces)
+      if (!skipped.includes(netns)) tables.set(netns, await read(netns));
+    const found = [...tables].filter(([, table]) => !table || table.count < table.most * emptyPart);
+    empty = [...skipped, ...found.map(([netns]) => netns)];
+    return tables;
+  };
+}
 
 export function machinePart(
   { identityDir, netnsDir, netnsPrefix }: HostAgentConfig,
@@ -22,28 +44,27 @@ export function machinePart(
 ): HostPart {
   // The agent of a local cluster has no files in /etc/skein.
   const manual = identityDir === stateDir ? documentedSettings() : undefined;
+  const readTables = tableReader();
   return {
     problems: async () => {
       const ofNetworks = share().networks.map(({ name, vni }) => ({
         place: `in network ${name}`,
         netns: join(netnsDir, `${netnsPrefix}${vni}`),
       }));
-      const tables = [{ place: 'of its own', netns: '/proc/self/ns/net' }, ...ofNetworks].map(
-        async ({ place, netns }) => trackingProblems(place, await trackedConnections(netns)),
-      );
+      const tables = await readTables(ofNetworks.map(({ netns }) => netns));
       return [
         ...(manual ? ignoredSettings(manual) : []),
         ...routeProblems(messenger.current?.missingRoutes ?? []),
-        ...(await Promise.all(tables)).flat(),
+        ...trackingProblems('of its own', await trackedConnections('/proc/self/ns/net')),
+        ...ofNetworks.flatMap(({ place, netns }) =>
+          trackingProblems(place, tables.get(netns) ?? null),
+        ),
       ];
     },
   };
 }
 
-export function trackingProblems(
-  place: string,
-  table: Awaited<ReturnType<typeof trackedConnections>>,
-): Report[] {
+export function trackingProblems(place: string, table: Table): Report[] {
   const isFull = table !== null && table.most > 0 && table.count >= table.most * fullPart;
   return isFull ? [report('tracking_full', { ...table, place })] : [];
 }
