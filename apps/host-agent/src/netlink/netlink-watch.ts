@@ -45,7 +45,7 @@ const firewall: Topic = { protocol: 12, groups: 0x40, includesPeers: false };
 const hostPath = '/proc/self/ns/net';
 /** More than a socket's usual buffer holds. Ends the reading if changes arrive faster than they are read. */
 const maxMessagesPerRead = 1_000;
-/** Nothing announces that the file of a namespace is deleted. If there are more, they take turns. */
+/** No event tells that a namespace's file is deleted. If there are more files, they take turns. */
 const filesPerCheck = 16;
 
 interface Watched {

@@ -12,7 +12,7 @@ import { NetlinkWatch } from './netlink-watch';
 
 const trimEveryMs = 60_000;
 
-/** The compilers and the readings of the kernel leave free blocks that glibc would keep for good. */
+/** Compiling and reading the kernel leave free blocks, which glibc would keep for good. */
 async function trimMemory(): Promise<void> {
   const libc = await loadLibc().catch(() => undefined);
   libc?.mallocTrim?.(0);
