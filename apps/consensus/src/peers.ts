@@ -81,8 +81,7 @@ export class Peers {
     for (const [to, waiting] of this.outgoing) {
       const parts = waiting.map((part) => {
         if (part instanceof Uint8Array) return part;
-        const bytes = encoded.get(part) ?? encodeRaftMessage(part);
-        encoded.set(part, bytes);
+        const bytes = encoded.getOrInsertComputed(part, encodeRaftMessage);
         return bytes;
       });
       this.publish(to, parts);

@@ -467,15 +467,11 @@ export class CommittedState<Of extends Facts = Facts> {
   }
 
   #networkState(id: string): NetworkState<Of> {
-    let network = this.#networks.get(id);
-    if (network === undefined) this.#networks.set(id, (network = new NetworkState()));
-    return network;
+    return this.#networks.getOrInsertComputed(id, () => new NetworkState());
   }
 
   #hostState(id: string): HostState<Of['host']> {
-    let host = this.#hosts.get(id);
-    if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
-    return host;
+    return this.#hosts.getOrInsertComputed(id, () => new HostState(id));
   }
 }
 

@@ -74,8 +74,7 @@ export class KeptShare {
   }
 
   #listOf(kind: ShareKind): Item[] {
-    const list = this.#lists.get(kind) ?? [...this.#items[kind].values()];
-    this.#lists.set(kind, list);
+    const list = this.#lists.getOrInsertComputed(kind, () => [...this.#items[kind].values()]);
     return list;
   }
 

@@ -22,8 +22,7 @@ export class TouchedByHost {
   readonly byHost = new Map<string, Touched>();
 
   touch(hostId: string, kind: ShareKind, id: string): void {
-    let touched = this.byHost.get(hostId);
-    if (touched === undefined) this.byHost.set(hostId, (touched = nothingTouched()));
+    const touched = this.byHost.getOrInsertComputed(hostId, nothingTouched);
     touched[kind].add(id);
   }
 

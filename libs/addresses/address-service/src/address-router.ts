@@ -204,13 +204,9 @@ export class AddressRouter {
     if (known !== undefined) return known;
     const { store, replica, restMs, activationTtlMs, time } = this.options;
     const onActive = (isActive: boolean): void => this.setActive(networkId, isActive);
-    return this.system.spawn<NetworkMessage>(
-      networkActorKind,
-      networkId,
-      () =>
-        new NetworkActor({ store, networkId, replica, restMs, activationTtlMs, onActive, time }),
-      { mailboxLimit },
-    );
+    const create = (): NetworkActor =>
+      new NetworkActor({ store, networkId, replica, restMs, activationTtlMs, onActive, time });
+    return this.system.spawn<NetworkMessage>(networkActorKind, networkId, create, { mailboxLimit });
   }
 
   private setActive(networkId: string, isActive: boolean): void {

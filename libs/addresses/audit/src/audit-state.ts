@@ -65,20 +65,15 @@ export function auditStateOf(kvs: readonly KeyValue[], revision: number): AuditS
     record: { subnets: [] },
   };
 
-  const network = (networkId: string): AuditedNetwork => {
-    const known = networks.get(networkId);
-    if (known !== undefined) return known;
-    const made: AuditedNetwork = {
+  const network = (networkId: string): AuditedNetwork =>
+    networks.getOrInsertComputed(networkId, () => ({
       networkId,
       endpoints: new Map(),
       addresses: new Map(),
       names: new Map(),
       macs: new Map(),
       services: new Map(),
-    };
-    networks.set(networkId, made);
-    return made;
-  };
+    }));
   const keep = (kv: KeyValue): void => {
     const place = parseStateKey(kv.key);
     switch (place.kind) {

@@ -25,8 +25,7 @@ export function joinFloating(
   for (const [index, record] of records.entries()) {
     for (const text of floatingAddressesOf(record)) {
       const sortable = sortableAddress(address(text));
-      if (!joining.has(sortable)) joining.set(sortable, { ids: [], field: fieldOf(index) });
-      joining.get(sortable)?.ids.push(record.id);
+      joining.getOrInsert(sortable, { ids: [], field: fieldOf(index) }).ids.push(record.id);
     }
   }
   for (const [sortable, { ids, field }] of joining) {

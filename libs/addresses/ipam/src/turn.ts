@@ -278,9 +278,7 @@ export class Turn {
     const text = JSON.stringify(author);
     for (const { kind, id } of changes) {
       if (kind !== 'endpoint' && kind !== 'service') continue;
-      const noted = this.authors.get(text) ?? { author, keys: [] };
-      noted.keys.push(this.keyOf(kind, id));
-      this.authors.set(text, noted);
+      this.authors.getOrInsert(text, { author, keys: [] }).keys.push(this.keyOf(kind, id));
     }
   }
 

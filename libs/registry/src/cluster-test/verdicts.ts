@@ -45,9 +45,7 @@ const maxFindings = 200;
 export function judgePaths(check: TestCheck, paths: readonly Path[]): Outcome[] {
   const faulty = paths.filter(({ isLost, carriedMtu }) => isLost || carriedMtu !== undefined);
   const kindOf = ({ isLost, via }: Path): string => (isLost ? via : 'small');
-  const failures = [...new Set(faulty.map(kindOf))].flatMap((kind) =>
-    blame(faulty.filter((path) => kindOf(path) === kind)),
-  );
+  const failures = [...Map.groupBy(faulty, kindOf).values()].flatMap(blame);
   const broken = new Set(faulty.flatMap(({ from, to }) => [keyOf(from, to), keyOf(to, from)]));
   const working = paths.filter(({ from, to }) => !broken.has(keyOf(from, to)));
   const passed = new Set(working.flatMap(endsOf));
@@ -131,8 +129,7 @@ export function summarize(
     const row = rows.get(host) ?? {};
     row[check] ??= result;
     if (detail === undefined || row[check] !== result) continue;
-    const finding = findings.get(detail) ?? { result, hosts: [], checks: [], detail };
-    findings.set(detail, finding);
+    const finding = findings.getOrInsert(detail, { result, hosts: [], checks: [], detail });
     if (!finding.hosts.includes(host)) finding.hosts.push(host);
     if (!finding.checks.includes(check)) finding.checks.push(check);
   }

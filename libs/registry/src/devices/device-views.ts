@@ -45,8 +45,7 @@ export class DeviceViews {
     const asked = new Map<string, Promise<Peers>>();
     return Promise.all(
       entries.map(async (entry) => {
-        const peers = asked.get(placeOf(entry)) ?? this.#peersAt(entry);
-        asked.set(placeOf(entry), peers);
+        const peers = asked.getOrInsertComputed(placeOf(entry), () => this.#peersAt(entry));
         return this.#viewOf(entry, await peers);
       }),
     );

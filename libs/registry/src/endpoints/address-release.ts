@@ -79,8 +79,6 @@ export class AddressRelease extends PeriodicTask {
   #isRecent({ endpointId, host }: DetachmentEntry): boolean {
     if (host !== undefined) return false;
     const now = this.options.time.monotonicMs();
-    const seen = this.#seen.get(endpointId) ?? now;
-    this.#seen.set(endpointId, seen);
-    return now - seen < refusalMs;
+    return now - this.#seen.getOrInsert(endpointId, now) < refusalMs;
   }
 }

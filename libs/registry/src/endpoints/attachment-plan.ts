@@ -104,8 +104,7 @@ function demandRoom({ state }: FreshView, network: NetworkEntry, plans: readonly
   demandWithin('endpointsOfNetwork', endpoints, { field: 'network', message });
   const onHosts = new Map<string, Counts>();
   for (const { host, spec, engine, index } of plans) {
-    const counts = onHosts.get(host.id) ?? countOn(state, network.id, host.id);
-    onHosts.set(host.id, counts);
+    const counts = onHosts.getOrInsertComputed(host.id, () => countOn(state, network.id, host.id));
     counts.endpoints += 1;
     if (spec.sandbox !== undefined || engine !== undefined) counts.interfaces += 1;
     const field = `endpoints.${index}.host`;
@@ -131,9 +130,7 @@ interface Counts {
 
 function countOn(state: FreshView['state'], networkId: string, hostId: string): Counts {
   let endpoints = 0;
-  for (const each of state.networksOf(hostId)) {
-    endpoints += state.endpointsOn(each, hostId);
-  }
+  for (const each of state.networksOf(hostId)) endpoints += state.endpointsOn(each, hostId);
   return { endpoints, interfaces: state.interfacesOn(networkId, hostId) };
 }
 

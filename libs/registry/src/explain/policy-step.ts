@@ -147,8 +147,7 @@ function groupsOf(
   for (const endpoint of party.endpoints) {
     const peer = index.peerOf(endpoint);
     const key = JSON.stringify(peer);
-    if (!groups.has(key)) groups.set(key, { peer, names: [] });
-    groups.get(key)?.names.push(endpoint.name);
+    groups.getOrInsert(key, { peer, names: [] }).names.push(endpoint.name);
   }
   return [...groups.values()];
 }

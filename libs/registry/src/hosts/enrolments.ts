@@ -65,12 +65,10 @@ export class Enrolments {
       this.#marks.clear();
     this.#marksAtChange = view.networkChanges;
     const labels = JSON.stringify([host.labels, host.trustedLabels]);
-    const known = this.#marks.get(labels);
-    if (known !== undefined) return known;
-    const networks = this.#networksOf(host).map((each) => [each.id, each.revision]);
-    const mark = hashToHex(hashText(canonicalJson(networks.sort())));
-    this.#marks.set(labels, mark);
-    return mark;
+    return this.#marks.getOrInsertComputed(labels, () => {
+      const networks = this.#networksOf(host).map((each) => [each.id, each.revision]);
+      return hashToHex(hashText(canonicalJson(networks.sort())));
+    });
   }
 }
 

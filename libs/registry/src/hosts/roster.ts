@@ -129,11 +129,8 @@ export class Roster {
   /** Reports about each host, from hosts that were heard or quiet since `since`. Contains only hosts with reports. */
   opinions(since: number): ReadonlyMap<string, Opinions> {
     const opinions = new Map<string, Opinions>();
-    const of = (host: string): Opinions => {
-      const known = opinions.get(host) ?? { alive: 0, suspect: [], dead: [] };
-      opinions.set(host, known);
-      return known;
-    };
+    const of = (host: string): Opinions =>
+      opinions.getOrInsert(host, { alive: 0, suspect: [], dead: [] });
     for (const [by, { at, restMs = 0, vouchesFor, suspects = [], accuses }] of this.#heard) {
       if (at + restMs < since) continue;
       for (const host of vouchesFor) if (host !== by) of(host).alive += 1;
@@ -147,8 +144,7 @@ export class Roster {
   udpBlockedFrom(): ReadonlyMap<string, ReadonlySet<string>> {
     const blocked = new Map<string, Set<string>>();
     for (const [by, { blockedTo = [] }] of this.#heard) {
-      for (const host of blockedTo)
-        blocked.set(host, (blocked.get(host) ?? new Set<string>()).add(by));
+      for (const host of blockedTo) blocked.getOrInsert(host, new Set()).add(by);
     }
     return blocked;
   }

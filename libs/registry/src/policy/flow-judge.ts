@@ -70,9 +70,7 @@ export class FlowJudge {
 
   #peersOf(peer: FlowPeer): readonly Peer[] {
     const key = `${peerKey(peer)} ${peer.otherDomains}`;
-    const peers = this.#peers.get(key) ?? this.#find(peer);
-    this.#peers.set(key, peers);
-    return peers;
+    return this.#peers.getOrInsertComputed(key, () => this.#find(peer));
   }
 
   #find(peer: FlowPeer): readonly Peer[] {

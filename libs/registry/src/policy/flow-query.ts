@@ -152,8 +152,7 @@ export class FlowQuery {
     const { state } = view;
     // The container's own host counts what leaves through an egress host.
     const present = new Set(state.hostsOf(networkId).ids([...withAddresses, 'ports']));
-    const met = this.#met.get(networkId) ?? new Set<string>();
-    this.#met.set(networkId, met);
+    const met = this.#met.getOrInsert(networkId, new Set());
     const ask = async (instance: string) => {
       const { name = instance, state: hostState } = state.host(instance) ?? {};
       const options = { instance, timeoutMs: agentTimeoutMs, requestId };

@@ -84,23 +84,17 @@ function pairsOf(flows: readonly Flow[], judge: FlowJudge): Pair[] {
     const [from, to] = [judge.selectorOf(flow.from, 'from'), judge.selectorOf(flow.to, 'to')];
     if (from === undefined || to === undefined || ![from, to].some(selectsEndpoints)) return [];
     const most = domainOf(to) ? maxDomains : 'outside' in to ? maxDestinations : Infinity;
-    return {
-      flow,
-      from,
-      to,
-      most,
-      way: `${selectorKey(from)} ${flow.protocol} ${flow.port} ${most}`,
-    };
+    const way = `${selectorKey(from)} ${flow.protocol} ${flow.port} ${most}`;
+    return { flow, from, to, most, way };
   });
   const destinations = new Map<string, Set<string>>();
-  for (const { to, way } of sided)
-    destinations.set(way, (destinations.get(way) ?? new Set()).add(selectorKey(to)));
+  for (const { to, way } of sided) destinations.getOrInsert(way, new Set()).add(selectorKey(to));
   const pairs = new Map<string, Pair>();
   for (const { flow, from, to: seen, most, way } of sided) {
     const isMany = (destinations.get(way)?.size ?? 0) > most;
     const to = isMany ? { outside: 'any' } : seen;
     const key = `${selectorKey(from)} ${selectorKey(to)}`;
-    if (!pairs.get(key)?.flows.push(flow)) pairs.set(key, { from, to, flows: [flow] });
+    pairs.getOrInsert(key, { from, to, flows: [] }).flows.push(flow);
   }
   return [...pairs].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, pair]) => pair);
 }

@@ -41,14 +41,12 @@ export class WaysOut {
         this.inspect(some, context, to),
       ),
     ]);
-    const unseen = [
-      ...new Set(containers.flatMap(({ id, host }) => (inspections.has(id) ? [] : host))),
-    ];
+    const unseen = new Set(containers.flatMap(({ id, host }) => (inspections.has(id) ? [] : host)));
     return {
       network: network.name,
       ways: this.waysOf(network, containers, inspections),
       ...(pastEgress.length > 0 && { pastEgress }),
-      silent: unseen.map((id) => this.#hostName(id)).sort(),
+      silent: [...unseen].map((id) => this.#hostName(id)).sort(),
       olderHosts: [],
     };
   }
@@ -66,20 +64,12 @@ export class WaysOut {
     const asking: Promise<InspectedContainer[]>[] = [];
     for (const [instance, ids] of byHost) {
       if (view.state.host(instance)?.state !== 'up') continue;
+      const options = { instance, timeoutMs, requestId };
       for (let at = 0; at < ids.length; at += maxInspectedEndpoints) {
         const endpointIds = ids.slice(at, at + maxInspectedEndpoints);
-        const reply = messenger.request(
-          inspectLinksContract,
-          { endpointIds, target },
-          { instance, timeoutMs, requestId },
-        );
-        asking.push(
-          reply
-            .then(({ containers }) =>
-              containers.filter(({ endpointId }) => endpointIds.includes(endpointId)),
-            )
-            .catch(() => []),
-        );
+        const reply = messenger.request(inspectLinksContract, { endpointIds, target }, options);
+        const isAsked = ({ endpointId }: InspectedContainer) => endpointIds.includes(endpointId);
+        asking.push(reply.then(({ containers }) => containers.filter(isAsked)).catch(() => []));
       }
     }
     return new Map((await Promise.all(asking)).flat().map((found) => [found.endpointId, found]));
@@ -96,10 +86,8 @@ export class WaysOut {
         const way = this.#wayOf(network, link);
         if (way === undefined) continue;
         const key = `${way.kind} ${way.through}`;
-        groups.set(key, {
-          way,
-          users: (groups.get(key)?.users ?? new Set<EndpointEntry>()).add(endpoint),
-        });
+        const users = groups.get(key)?.users ?? new Set<EndpointEntry>();
+        groups.set(key, { way, users: users.add(endpoint) });
       }
     }
     const sorted = [...groups].sort(([one], [other]) => (one < other ? -1 : 1));
@@ -113,12 +101,8 @@ export class WaysOut {
         .sort((one, other) => (one.name < other.name ? -1 : 1));
       const who = hostNames(containers.map(({ name, host }) => ({ name: `${name} on ${host}` })));
       const detail = `${who} can get past the rules of ${network.name} through ${advice}`;
-      return {
-        ...way,
-        containers: containers.slice(0, maxListed),
-        containerCount: group.users.size,
-        detail,
-      };
+      const containerCount = group.users.size;
+      return { ...way, containers: containers.slice(0, maxListed), containerCount, detail };
     });
   }
 
@@ -147,11 +131,8 @@ export class WaysOut {
   }
 }
 
-export function isRunning({
-  sandbox,
-  unready,
-}: Pick<EndpointEntry, 'sandbox' | 'unready'>): boolean {
-  return sandbox !== undefined && unready !== 'stopped';
+export function isRunning(endpoint: Pick<EndpointEntry, 'sandbox' | 'unready'>): boolean {
+  return endpoint.sandbox !== undefined && endpoint.unready !== 'stopped';
 }
 
 function throughDockerBridge({ name, confined, internal, outbound, policy }: NetworkEntry): Way {
@@ -162,9 +143,6 @@ function throughDockerBridge({ name, confined, internal, outbound, policy }: Net
   if (confined || internal)
     return { ...way, advice: `${bridge}, which another of their networks has given them` };
   const command = `skein network update ${name} --confined${outbound ? '' : ' --outbound'}`;
-  return {
-    ...way,
-    command,
-    advice: `${bridge}. Add rules for their outbound traffic, and then run \`${command}\``,
-  };
+  const advice = `${bridge}. Add rules for their outbound traffic, and then run \`${command}\``;
+  return { ...way, command, advice };
 }

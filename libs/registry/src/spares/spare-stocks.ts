@@ -175,11 +175,9 @@ export class SpareStocks {
   /** A host that does not answer must not delay the stocks of the others. */
   #release(endpoint: EndpointEntry): Promise<unknown> {
     const { id } = endpoint;
-    const asked =
-      this.#releasing.get(id) ??
-      askToRelease(this.options.messenger, endpoint).finally(() => this.#releasing.delete(id));
-    this.#releasing.set(id, asked);
-    return asked;
+    return this.#releasing.getOrInsertComputed(id, () =>
+      askToRelease(this.options.messenger, endpoint).finally(() => this.#releasing.delete(id)),
+    );
   }
 }
 

@@ -96,9 +96,7 @@ const puts = new WeakMap<KeyValue, EntryChange | null>();
 /** Parses the new value of a key. Null if the registry does not use the key. Throws if the value is invalid. Caches the result. */
 export function changeOf(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {
   if (type === 'delete') return readChange(kv, type);
-  let change = puts.get(kv);
-  if (change === undefined) puts.set(kv, (change = readChange(kv, type)));
-  return change;
+  return puts.getOrInsertComputed(kv, () => readChange(kv, type));
 }
 
 function readChange(kv: KeyValue, type: 'put' | 'delete'): EntryChange | null {

@@ -128,10 +128,7 @@ export class KeyRotation {
     const questions = new Map<string, Map<string, Rotation>>();
     for (const [id, rotation] of this.#rotations) {
       for (const asked of [id, ...this.#awaited(id)])
-        questions.set(
-          asked,
-          (questions.get(asked) ?? new Map<string, Rotation>()).set(id, rotation),
-        );
+        questions.getOrInsert(asked, new Map()).set(id, rotation);
     }
     await Promise.all([...questions].map(([asked, about]) => this.#ask(asked, about)));
     const done = new Map([...this.#rotations].filter(([id]) => this.#awaited(id).length === 0));

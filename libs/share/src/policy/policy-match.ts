@@ -101,8 +101,7 @@ export class SelectorIndex {
       const [[key, value] = ['', '']] = Object.entries(labels);
       if (name !== undefined) append(this.#byName, name, keyed);
       else {
-        const values = this.#byLabel.get(key) ?? new Map<string, Keyed[]>();
-        this.#byLabel.set(key, values);
+        const values = this.#byLabel.getOrInsertComputed(key, () => new Map());
         append(values, value, keyed);
       }
     }

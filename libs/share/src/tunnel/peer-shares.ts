@@ -132,11 +132,7 @@ export class PeerShares {
   }
 
   #member(id: string): Member {
-    let member = this.#members.get(id);
-    if (member === undefined) {
-      member = { id, reasons: new Map(), hashes: new Map(), sum: zeroHash };
-      this.#members.set(id, member);
-    }
-    return member;
+    const create = (): Member => ({ id, reasons: new Map(), hashes: new Map(), sum: zeroHash });
+    return this.#members.getOrInsertComputed(id, create);
   }
 }

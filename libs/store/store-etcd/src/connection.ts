@@ -259,9 +259,7 @@ export class EtcdConnection {
       address === undefined ? this.#members[this.#current] : this.#members.find(isWanted);
     if (known !== undefined) return known;
     if (address === undefined) throw new Error('an etcd store needs at least one member');
-    const other = this.#others.get(address) ?? this.#open(address);
-    this.#others.set(address, other);
-    return other;
+    return this.#others.getOrInsertComputed(address, () => this.#open(address));
   }
 
   #leave(member: Member): void {
