@@ -56,13 +56,10 @@ export class CommandFence {
     const held = await this.#read(context);
     if (held === undefined || unanswered < held.modRevision) return;
     const { key, value, lease, modRevision } = held;
-    const { succeeded, revision } = await this.options.store.txn(
-      {
-        compare: [unchanged(key, modRevision)],
-        success: [{ type: 'put', key, value, lease }],
-      },
-      context && { context },
-    );
+    const { store } = this.options;
+    const compare = [unchanged(key, modRevision)];
+    const success = [{ type: 'put', key, value, lease } as const];
+    const { succeeded, revision } = await store.txn({ compare, success }, context && { context });
     // Otherwise the key has changed, which has the same effect.
     if (succeeded) this.#revision = Math.max(this.#revision, revision);
   }

@@ -1,6 +1,7 @@
 // Commits a record that changes no state, so that the history has an event for it.
 
 import { SkeinError } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
 import { commitAuthored } from '@skein/store-client';
 import type { Needs } from './needs';
@@ -11,8 +12,7 @@ export async function commitEvent(
   record: object,
   context: RequestContext,
 ): Promise<void> {
-  const put = { type: 'put', key, value: JSON.stringify(record) } as const;
-  const transaction = { compare: [fence()], success: [put] };
+  const transaction = { compare: [fence()], success: [put(key, record)] };
   const { succeeded } = await commitAuthored(store, transaction, { context });
   if (!succeeded) throw new SkeinError('fenced', 'Another registry has taken over');
 }

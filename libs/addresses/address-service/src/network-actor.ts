@@ -257,12 +257,8 @@ export class NetworkActor implements Behavior<NetworkMessage> {
     const request = { compare: [...compare], success: [...success], failure: [] };
     try {
       const onBehalf = onBehalfOf([...this.waiting.values()].flatMap((each) => each.requestIds));
-      const reply = await commitAuthored(
-        this.options.store,
-        request,
-        { timeoutMs: storeTimeoutMs, onBehalf },
-        authors,
-      );
+      const options = { timeoutMs: storeTimeoutMs, onBehalf };
+      const reply = await commitAuthored(this.options.store, request, options, authors);
       if (!reply.succeeded) return { type: 'rejected' };
       return { type: 'committed', revision: reply.revision };
     } catch (failure) {

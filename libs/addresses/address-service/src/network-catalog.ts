@@ -100,11 +100,8 @@ export class NetworkCatalog {
         if (found !== undefined) return networkIn(found);
       }
     }
-    const facts = { network: reference };
-    throw new SkeinError('network_not_found', `Network '${reference}' not found`, {
-      field: 'network',
-      facts,
-    });
+    const details = { field: 'network', facts: { network: reference } };
+    throw new SkeinError('network_not_found', `Network '${reference}' not found`, details);
   }
 
   create(spec: NewNetwork, context: RequestContext): Promise<NetworkReply> {
@@ -160,10 +157,8 @@ export class NetworkCatalog {
       const network = await this.find(request.network, context);
       const plan = planChange(network, request);
       const reading = { store: this.store, options };
-      await demandRoomForServices(network.record, plan.reply, {
-        ...reading,
-        now: this.time.wallMs(),
-      });
+      const now = this.time.wallMs();
+      await demandRoomForServices(network.record, plan.reply, { ...reading, now });
       return demandOfHosts(network.record, plan, reading);
     });
     return { network: reply, revision };
@@ -187,27 +182,19 @@ export class NetworkCatalog {
     const { reply, revision } = await this.change(context, async (options) => {
       const network = await this.find(reference, context);
       demandRevision(network.modRevision, ifRevisions);
+      const { record } = network;
       const { record: table } = await this.readTable(options);
       const reading = { store: this.store, options };
-      const sharedContainers = await findSharedContainers(
-        network.record,
-        subnet.cidr,
-        table,
-        reading,
-      );
+      const sharedContainers = await findSharedContainers(record, subnet.cidr, table, reading);
       const common = { pools: this.pools, cause, sharedContainers };
       const plan = await this.decide(options, (directory) =>
         planSubnetAddition(subnet, network, { ...common, directory }),
       );
-      const ports = {
-        key: keys.ports(network.record.id, ''),
-        prefix: true,
-        countOnly: true,
-      } as const;
+      const ports = { key: keys.ports(record.id, ''), prefix: true, countOnly: true } as const;
       if (needsReservedRange(plan.reply) || (await this.store.range(ports, options)).count > 0)
         demandOutsideReserved(plan.reply, 'subnet.cidr');
-      await demandRoomForServices(network.record, plan.reply, { ...reading, now: cause.at });
-      return demandOfHosts(network.record, plan, { ...reading, field: 'subnet.cidr' });
+      await demandRoomForServices(record, plan.reply, { ...reading, now: cause.at });
+      return demandOfHosts(record, plan, { ...reading, field: 'subnet.cidr' });
     });
     return { network: reply, revision };
   }
@@ -347,24 +334,17 @@ export class NetworkCatalog {
 
   private async readTable(options: CallOptions): Promise<Versioned<SubnetTable>> {
     const kv = await this.store.get(keys.subnetTable, options);
-    return kv === undefined ? { record: { subnets: [] }, modRevision: 0 } : versioned(kv);
+    return { record: kv ? parseValue(kv) : { subnets: [] }, modRevision: kv?.modRevision ?? 0 };
   }
 
   private commit({ compare, success }: Transaction, options: CallOptions) {
-    return commitAuthored(
-      this.store,
-      { compare: [...compare], success: success.map(asStored), failure: [] },
-      options,
-    );
+    const request = { compare: [...compare], success: success.map(asStored), failure: [] };
+    return commitAuthored(this.store, request, options);
   }
 }
 
 export function callOptions(context: RequestContext): CallOptions {
   return { context, timeoutMs: Math.max(1, context.deadline.remainingMs()) };
-}
-
-function versioned<Record>(kv: KeyValue): Versioned<Record> {
-  return { record: parseValue<Record>(kv), modRevision: kv.modRevision };
 }
 
 function networkIn(kv: KeyValue): Versioned<NetworkRecord> {

@@ -233,12 +233,8 @@ export class Auditor {
   async #isDone(finding: Finding, repair: Repair): Promise<boolean> {
     const command = commandOf(finding, repair, this.#cause());
     if (command !== undefined) return this.#command(finding.networkId ?? '', command);
-    const { compare, success } = repair;
-    const { succeeded } = await this.options.store.txn({
-      compare: [...compare],
-      success: [...success],
-    });
-    return succeeded;
+    const request = { compare: [...repair.compare], success: [...repair.success] };
+    return (await this.options.store.txn(request)).succeeded;
   }
 
   /** Returns false if nothing was done because the state has changed. */

@@ -9,7 +9,9 @@ import {
   type ParsedRequestOf,
   type RemovedHostRecord,
   type registerHostContract,
+  type Operation,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { canonicalJson } from '@skein/share';
 import type { HostEntry } from '../state/entries';
 
@@ -150,8 +152,8 @@ export function isSameRecord(one: HostRecord, other: HostRecord): boolean {
   return canonicalJson(one) === canonicalJson(other);
 }
 
-export function putHost(record: HostRecord): { type: 'put'; key: string; value: string } {
-  return { type: 'put', key: keys.host(record.id), value: JSON.stringify(record) };
+export function putHost(record: HostRecord): Operation {
+  return put(keys.host(record.id), record);
 }
 
 export function unchanged(entry: HostEntry): Compare {

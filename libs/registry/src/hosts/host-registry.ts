@@ -19,11 +19,12 @@ import {
   type heartbeatContract,
   type registerHostContract,
   type updateHostContract,
+  type Operation,
 } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import { isIndirect } from '@skein/share';
 import { commitAuthored } from '@skein/store-client';
-import { Mutex } from '@skein/basics';
+import { Mutex, unchanged as unchangedKey } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
@@ -69,7 +70,7 @@ export interface Admission {
   /** The labels of the host's join token, and the write that takes them from its identity, so that they are applied once. */
   readonly pending?: {
     readonly trustedLabels: Record<string, string>;
-    readonly put: { readonly type: 'put'; readonly key: string; readonly value: string };
+    readonly put: Operation;
   };
 }
 
@@ -162,18 +163,17 @@ export class HostRegistry {
       return entry === undefined ? [] : [{ entry, reason }];
     });
     const now = time.monotonicMs();
-    const { succeeded, revision } = await store.txn({
-      compare: [fence(), ...entries.map(({ entry }) => unchanged(entry))],
-      success: entries.map(({ entry, reason }) =>
-        putHost({
-          ...recordOf(entry),
-          state: 'down',
-          since: time.wallMs(),
-          reason,
-          flaps: countFlaps(entry.flaps ?? 0, now - roster.upSince(entry.id)),
-        }),
-      ),
-    });
+    const compare = [fence(), ...entries.map(({ entry }) => unchanged(entry))];
+    const success = entries.map(({ entry, reason }) =>
+      putHost({
+        ...recordOf(entry),
+        state: 'down',
+        since: time.wallMs(),
+        reason,
+        flaps: countFlaps(entry.flaps ?? 0, now - roster.upSince(entry.id)),
+      }),
+    );
+    const { succeeded, revision } = await store.txn({ compare, success });
     if (succeeded) await view.reached(revision, 1_000);
     return succeeded;
   }
@@ -212,10 +212,9 @@ export class HostRegistry {
         const record = changed(recordOf(known), known.revision);
         const isDone = isSameRecord(record, recordOf(known));
         // Also compared without a change, because this view may be old.
-        const { succeeded, revision } = await store.txn(
-          { compare: [fence(), unchanged(known)], success: isDone ? [] : [putHost(record)] },
-          { context },
-        );
+        const compare = [fence(), unchanged(known)];
+        const success = isDone ? [] : [putHost(record)];
+        const { succeeded, revision } = await store.txn({ compare, success }, { context });
         if (succeeded && isDone) return known;
         if (succeeded) {
           await view.demandReached(revision, context.deadline);
@@ -306,23 +305,18 @@ export class HostRegistry {
       if (known.state === 'up' || release.containersOf(known.id).length > 0) return undefined;
     }
     const tombstone = keys.removedHost(record.id);
-    const { succeeded, revision } = await commitAuthored(
-      store,
-      {
-        compare: [
-          fence(),
-          known === undefined ? absent(keys.host(record.id)) : unchanged(known),
-          ...(known === undefined ? [asRead(tombstone, removed)] : []),
-          ...(admission?.compare ?? []),
-        ],
-        success: [
-          putHost(record),
-          ...(pending === undefined ? [] : [pending.put]),
-          ...(removed === undefined ? [] : [{ type: 'delete' as const, key: tombstone }]),
-        ],
-      },
-      { context },
-    );
+    const compare = [
+      fence(),
+      known === undefined ? absent(keys.host(record.id)) : unchanged(known),
+      ...(known === undefined ? [unchangedKey(tombstone, removed?.revision ?? 0)] : []),
+      ...(admission?.compare ?? []),
+    ];
+    const success = [
+      putHost(record),
+      ...(pending === undefined ? [] : [pending.put]),
+      ...(removed === undefined ? [] : [{ type: 'delete' as const, key: tombstone }]),
+    ];
+    const { succeeded, revision } = await commitAuthored(store, { compare, success }, { context });
     return succeeded ? revision : undefined;
   }
 
@@ -410,8 +404,4 @@ export interface Tombstone {
 
 export function tombstoneOf({ value, modRevision: revision }: KeyValue): Tombstone {
   return { record: removedHostRecordSchema.parse(JSON.parse(value)), revision };
-}
-
-function asRead(key: string, found: Tombstone | undefined): Compare {
-  return { key, target: 'modRevision', operator: '=', value: found?.revision ?? 0 };
 }

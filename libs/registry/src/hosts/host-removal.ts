@@ -1,6 +1,7 @@
 // Removes a host permanently: detaches its endpoints, releases their addresses, and replaces its record with a tombstone, so that its
 // current boot can't register again. Only a host that is `down` can be removed. If it comes up meanwhile, the removal stops.
 
+import { unchanged as unchangedKey } from '@skein/basics';
 import {
   demandRevision,
   keys,
@@ -11,7 +12,9 @@ import {
   type RemovedHostRecord,
   type ReplyOf,
   type removeHostContract,
+  type Operation,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored, readAll } from '@skein/store-client';
 import type { Managers } from '../managers/managers';
@@ -89,22 +92,17 @@ export class HostRemoval {
     if (isFenced) await fencing.untilSilent(host, context.deadline);
     const releasedEndpoints = await release.release(host, () => true, context);
     if (releasedEndpoints === null) throw hostInUse(view.state.host(host.id) ?? host);
-    const { succeeded, revision } = await commitAuthored(
-      store,
-      {
-        compare: [fence(), unchanged(host)],
-        // Without its identity, the host gets no new credential.
-        success: [
-          { type: 'put', key: keys.removedHost(host.id), value: JSON.stringify(tombstone) },
-          { type: 'delete', key: keys.host(host.id) },
-          { type: 'delete', key: keys.hostIdentity(host.id) },
-          { type: 'delete', key: keys.usedNetworks(host.id) },
-          { type: 'delete', key: keys.usedNetworks(host.id, 'podman') },
-          { type: 'delete', key: keys.declaredOptions(host.id) },
-        ],
-      },
-      { context },
-    );
+    const compare = [fence(), unchanged(host)];
+    // Without its identity, the host gets no new credential.
+    const success: Operation[] = [
+      put(keys.removedHost(host.id), tombstone),
+      { type: 'delete', key: keys.host(host.id) },
+      { type: 'delete', key: keys.hostIdentity(host.id) },
+      { type: 'delete', key: keys.usedNetworks(host.id) },
+      { type: 'delete', key: keys.usedNetworks(host.id, 'podman') },
+      { type: 'delete', key: keys.declaredOptions(host.id) },
+    ];
+    const { succeeded, revision } = await commitAuthored(store, { compare, success }, { context });
     if (!succeeded) throw hostInUse(host);
     roster.forget(host.id);
     await view.reached(revision, context.deadline.remainingMs());
@@ -148,14 +146,9 @@ export class HostRemoval {
       });
     }
     const { record, revision: readAt } = tombstoneOf(kv);
-    const value = JSON.stringify({ ...record, isReadmitted: true });
-    const { succeeded, revision } = await store.txn(
-      {
-        compare: [fence(), { key, target: 'modRevision', operator: '=', value: readAt }],
-        success: [{ type: 'put', key, value }],
-      },
-      { context },
-    );
+    const compare = [fence(), unchangedKey(key, readAt)];
+    const success = [put(key, { ...record, isReadmitted: true })];
+    const { succeeded, revision } = await store.txn({ compare, success }, { context });
     if (!succeeded) throw new SkeinError('unavailable', 'The host has just registered again');
     return { revision };
   }

@@ -35,10 +35,9 @@ export class UnregisteredHosts extends PeriodicTask {
     const { store, fence } = this.options;
     const key = keys.hostIdentity(id);
     const asRead = ifRevision === undefined ? [] : [unchanged(key, ifRevision)];
-    const { succeeded, revision } = await store.txn(
-      { compare: [fence(), absent(keys.host(id)), ...asRead], success: [{ type: 'delete', key }] },
-      context && { context },
-    );
+    const compare = [fence(), absent(keys.host(id)), ...asRead];
+    const success = [{ type: 'delete', key } as const];
+    const { succeeded, revision } = await store.txn({ compare, success }, context && { context });
     if (succeeded) return revision;
     throw new SkeinError('unavailable', 'The host has just registered again');
   }

@@ -21,6 +21,7 @@ import {
   type renewCredentialContract,
   type ReplyOf,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored, readAll } from '@skein/store-client';
 import { unchanged } from '@skein/basics';
@@ -74,26 +75,15 @@ export class JoinService {
   constructor(private readonly options: JoinServiceOptions) {}
 
   async create(
-    {
-      host,
-      ttlMs,
-      uses,
-      declares,
-      manager,
-      trustedLabels,
-    }: ParsedRequestOf<typeof createJoinTokenContract>,
+    request: ParsedRequestOf<typeof createJoinTokenContract>,
     context: RequestContext,
   ): Promise<ReplyOf<typeof createJoinTokenContract>> {
+    const { host, ttlMs, uses, declares, manager, trustedLabels } = request;
     const { ids, time, store, fence } = this.options;
     const signer = this.#signer();
     if (host !== undefined && uses > 1) {
-      throw new SkeinError(
-        'invalid_request',
-        "Field 'uses': must be 1 for a token that names its host",
-        {
-          field: 'uses',
-        },
-      );
+      const message = "Field 'uses': must be 1 for a token that names its host";
+      throw new SkeinError('invalid_request', message, { field: 'uses' });
     }
     const id = ids.id().slice(0, tokenIdLength);
     const secret = signer.newSecret();
@@ -111,11 +101,9 @@ export class JoinService {
       created: causeOf(context, { wallMs: () => now }),
     };
     const lease = await this.#remember(id, ttlMs + rememberMs, context);
-    const { succeeded, revision } = await commitAuthored(
-      store,
-      { compare: [fence(), unchanged(keys.joinToken(id), 0)], success: [putToken(record, lease)] },
-      { context },
-    );
+    const compare = [fence(), unchanged(keys.joinToken(id), 0)];
+    const success = [putToken(record, lease)];
+    const { succeeded, revision } = await commitAuthored(store, { compare, success }, { context });
     if (!succeeded)
       throw new SkeinError('fenced', 'Fenced: another registry instance has taken over');
     return { ...joinTokenView(record, now), token: joinTokenText(id, secret), revision };
@@ -143,16 +131,11 @@ export class JoinService {
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
       // Without its record, a token of the configuration would be usable again.
       const isStanding = this.options.standing?.some((given) => given.id === id) === true;
-      const { succeeded, revision } = await commitAuthored(
-        this.options.store,
-        {
-          compare: [this.options.fence(), unchanged(keys.joinToken(id), found.revision)],
-          success: [putToken(record, isStanding ? undefined : found.lease)],
-        },
-        { context },
-      );
-      if (succeeded) return { revision };
-      return outdated(concurrentChanges);
+      const { store, fence } = this.options;
+      const compare = [fence(), unchanged(keys.joinToken(id), found.revision)];
+      const success = [putToken(record, isStanding ? undefined : found.lease)];
+      const result = await commitAuthored(store, { compare, success }, { context });
+      return result.succeeded ? { revision: result.revision } : outdated(concurrentChanges);
     });
   }
 
@@ -222,8 +205,7 @@ export class JoinService {
     const compare = [unchanged(key, identity.revision)];
     const { trustedLabels, ...rest } = identity.record;
     if (trustedLabels === undefined) return { compare };
-    const put = { type: 'put', key, value: JSON.stringify(rest) } as const;
-    return { compare, pending: { trustedLabels, put } };
+    return { compare, pending: { trustedLabels, put: put(key, rest) } };
   }
 
   /** Throws `forbidden` if the host's token did not permit its engine to create networks. */
@@ -245,30 +227,23 @@ export class JoinService {
     const identityKey = keys.hostIdentity(identity.record.host);
     const lease =
       token.revision === 0 ? await this.#remember(id, rememberStandingMs, context) : token.lease;
-    const { succeeded } = await store.txn(
-      {
-        compare: [
-          fence(),
-          unchanged(keys.joinToken(id), token.revision),
-          unchanged(identityKey, identity.revision),
-        ],
-        success: [
-          putToken({ ...token.record, usesLeft: usesLeft - 1 }, lease),
-          { type: 'put', key: identityKey, value: JSON.stringify(identity.record) },
-        ],
-      },
-      { context },
-    );
-    return succeeded;
+    const compare = [
+      fence(),
+      unchanged(keys.joinToken(id), token.revision),
+      unchanged(identityKey, identity.revision),
+    ];
+    const success = [
+      putToken({ ...token.record, usesLeft: usesLeft - 1 }, lease),
+      put(identityKey, identity.record),
+    ];
+    return (await store.txn({ compare, success }, { context })).succeeded;
   }
 
   #signer(): HostSigner {
     const { signer } = this.options;
     if (signer !== undefined) return signer;
-    throw new SkeinError(
-      'joining_disabled',
-      'Joining is disabled: the registry has no signing key',
-    );
+    const message = 'Joining is disabled: the registry has no signing key';
+    throw new SkeinError('joining_disabled', message);
   }
 
   async #token(id: string, context: RequestContext): Promise<Found<JoinTokenRecord> | undefined> {

@@ -19,6 +19,7 @@ import {
   type ParsedRequestOf,
   type useNetworksContract,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
 import { declaredOptionsSchema, nextDeclared, updateFlagOf, type HostOptions } from '@skein/share';
 import { parseValue, readAll } from '@skein/store-client';
@@ -159,10 +160,8 @@ export class DeclaredNetworks {
   /** Deletes the key if the value is empty. */
   async #write(key: string, value: object, context: RequestContext): Promise<void> {
     const { store, fence } = this.options;
-    const change =
-      Object.keys(value).length === 0
-        ? ({ type: 'delete', key } as const)
-        : ({ type: 'put', key, value: JSON.stringify(value) } as const);
+    const isEmpty = Object.keys(value).length === 0;
+    const change = isEmpty ? ({ type: 'delete', key } as const) : put(key, value);
     const { succeeded } = await store.txn({ compare: [fence()], success: [change] }, { context });
     if (!succeeded) throw new SkeinError('unavailable', 'Another registry has become active');
   }
@@ -187,10 +186,8 @@ export class DeclaredNetworks {
   async #delete({ id, name, labels, revision: readAt }: NetworkEntry): Promise<void> {
     const { view, messenger, logger } = this.options;
     try {
-      const { revision } = await messenger.request(deleteNetworkContract, {
-        network: id,
-        ifRevisions: [readAt],
-      });
+      const request = { network: id, ifRevisions: [readAt] };
+      const { revision } = await messenger.request(deleteNetworkContract, request);
       await view.reached(revision, viewTimeoutMs);
       const facts = { network: name, dockerNetwork: labels[dockerNetworkLabel] };
       logger.info(facts, 'deleted a network that no host uses');

@@ -10,6 +10,7 @@ import {
   type PolicyRecord,
   type ReplyOf,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
@@ -67,12 +68,8 @@ export class PolicyService {
       const isChecked = hasDevices || hasPolicy(view.state.network(network.id) ?? network);
       return isChecked && !request.dryRun ? view.state.hostsOf(network.id).ids() : [];
     };
-    const { faults: _, ...programmed } = await enforcement.programmed(
-      network.id,
-      hosts,
-      revision,
-      waitOf(request, context),
-    );
+    const settling = enforcement.programmed(network.id, hosts, revision, waitOf(request, context));
+    const { faults: _, ...programmed } = await settling;
     return {
       ...this.#head(network, rule ? [rule] : added),
       revision,
@@ -100,19 +97,14 @@ export class PolicyService {
       const cause = causeOf(context, time);
       const record: PolicyRecord = { networkId: network.id, rules: [...planned.rules], cause };
       const isSame = change.added.length + change.removed.length === 0;
-      const { succeeded, revision } = await commitAuthored(
-        store,
-        {
-          compare: [
-            fence(),
-            unchanged(key, before.revision),
-            unchanged(keys.network(network.id), network.revision),
-          ],
-          success: isSame ? [] : [{ type: 'put', key, value: JSON.stringify(record) }],
-        },
-        { context },
-      );
-      if (succeeded) return { ...change, revision: isSame ? before.revision : revision };
+      const compare = [
+        fence(),
+        unchanged(key, before.revision),
+        unchanged(keys.network(network.id), network.revision),
+      ];
+      const success = isSame ? [] : [put(key, record)];
+      const result = await commitAuthored(store, { compare, success }, { context });
+      if (result.succeeded) return { ...change, revision: (isSame ? before : result).revision };
       await view.refresh(keys.network(network.id), context.deadline);
       return outdated('Too many concurrent changes of the network: try again');
     });

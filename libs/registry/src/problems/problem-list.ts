@@ -12,6 +12,7 @@ import {
   type ProblemQuery,
   type ReplyOf,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import type { RequestContext } from '@skein/messaging';
 import { keyOf } from '@skein/problems';
 import { readAll } from '@skein/store-client';
@@ -122,9 +123,7 @@ export class ProblemList {
     const started = [...wanted].filter(([key]) => !stored.has(key));
     const writes = [
       ...ended.map((key) => ({ type: 'delete', key }) as const),
-      ...started.map(
-        ([key, cause]) => ({ type: 'put', key, value: JSON.stringify(cause) }) as const,
-      ),
+      ...started.map(([key, cause]) => put(key, cause)),
     ].slice(0, maxWrites);
     try {
       const result =

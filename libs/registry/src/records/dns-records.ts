@@ -13,6 +13,7 @@ import {
   type ParsedRequestOf,
   type ReplyOf,
 } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { withAddresses } from '@skein/share';
 import { commitAuthored } from '@skein/store-client';
@@ -69,10 +70,9 @@ export class DnsRecords {
       ...plan.removed
         .filter(({ name }) => !plan.after.has(name))
         .map(({ name }): Operation => ({ type: 'delete', key: keys.record(network.id, name) })),
-      ...plan.added.map(({ name, targets }): Operation => {
-        const value = JSON.stringify({ targets, cause } satisfies DnsRecord);
-        return { type: 'put', key: keys.record(network.id, name), value };
-      }),
+      ...plan.added.map(({ name, targets }) =>
+        put(keys.record(network.id, name), { targets, cause } satisfies DnsRecord),
+      ),
     ];
     const compare = [fence(), unchanged(keys.network(network.id), network.revision)];
     let { revision } = view;

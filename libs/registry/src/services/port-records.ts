@@ -5,7 +5,7 @@ import { keys, type Operation, type PortsRecord } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored } from '@skein/store-client';
 import { Mutex, unwrittenSince } from '@skein/basics';
-import { outdated, withAttempts } from '../attempts';
+import { outdated, withAttempts, type Outdated } from '../attempts';
 import type { Needs } from '../needs';
 import { areSamePorts, type PortsChange } from './port-rules';
 
@@ -18,27 +18,21 @@ export class PortRecords {
 
   /** Returns the revision of the change, or the view's if there was nothing to change. `plan` may be called more than once. */
   change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
-    return this.#mutex.pass(() => this.#change(plan, context));
-  }
-
-  async #change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {
     const { store, view, fence } = this.options;
-    return withAttempts(maxAttempts, async () => {
+    const attempt = async (): Promise<number | Outdated> => {
       const success = plan().flatMap((change) => this.#operationFor(change, context) ?? []);
       if (success.length === 0) return view.revision;
       const unwritten = unwrittenSince(keys.allPorts, view.revision);
-      const { succeeded, revision } = await commitAuthored(
-        store,
-        { compare: [fence(), unwritten], success },
-        { context },
-      );
-      if (succeeded) {
-        await view.reached(revision, context.deadline.remainingMs());
-        return revision;
+      const compare = [fence(), unwritten];
+      const result = await commitAuthored(store, { compare, success }, { context });
+      if (result.succeeded) {
+        await view.reached(result.revision, context.deadline.remainingMs());
+        return result.revision;
       }
       await view.refresh(keys.allPorts, context.deadline);
       return outdated('Another replica of the registry is changing ports');
-    });
+    };
+    return this.#mutex.pass(() => withAttempts(maxAttempts, attempt));
   }
 
   /** Undefined if the record would stay the same. */

@@ -65,10 +65,8 @@ export class PortRefusals {
     this.#keepForRestarts(before, isStopped);
     const value = JSON.stringify([...this.#finalAtMs.keys()].sort());
     if (value === this.#stored) return;
-    await store.txn({
-      compare: [fence()],
-      success: [{ type: 'put', key: keys.refusedPorts, value }],
-    });
+    const put = { type: 'put', key: keys.refusedPorts, value } as const;
+    await store.txn({ compare: [fence()], success: [put] });
     this.#stored = value;
   }
 

@@ -4,6 +4,7 @@
 
 import { atMost, Rounds, unchanged } from '@skein/basics';
 import { keys, storedNetwork, type NetworkRecord, type TunnelStatus } from '@skein/contracts';
+import { put } from '@skein/ipam';
 import { Deadline } from '@skein/messaging';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
@@ -121,12 +122,9 @@ export class EncryptionStages {
   async #commit({ revision: readAt, ...record }: NetworkEntry, change: Partial<NetworkRecord>) {
     const { store, view, fence, time } = this.options;
     const key = keys.network(record.id);
-    const { succeeded, revision } = await store.txn({
-      compare: [fence(), unchanged(key, readAt)],
-      success: [
-        { type: 'put', key, value: JSON.stringify(storedNetwork({ ...record, ...change })) },
-      ],
-    });
+    const compare = [fence(), unchanged(key, readAt)];
+    const success = [put(key, storedNetwork({ ...record, ...change }))];
+    const { succeeded, revision } = await store.txn({ compare, success });
     const deadline = Deadline.after(catchUpMs, () => time.monotonicMs());
     if (succeeded) await view.demandReached(revision, deadline);
     return succeeded;
