@@ -46,25 +46,22 @@ export class Backups {
     if (id === undefined) return this.begin();
     const backup = this.backups.get(id);
     if (backup === undefined) {
-      throw new SkeinError('backup_not_found', 'Backup not found on the replica', {
-        field: 'backup',
-      });
+      const message = 'Backup not found on the replica';
+      throw new SkeinError('backup_not_found', message, { field: 'backup' });
     }
     backup.askedAt = performance.now();
     if (backup.last?.offset === offset) return backup.last.reply;
     if (backup.offset === offset && backup.ahead !== null) return this.next(id, backup);
-    throw new SkeinError('invalid_request', 'Parts of a backup must be requested in order', {
-      field: 'offset',
-      facts: { expected: backup.offset },
-    });
+    const message = 'Parts of a backup must be requested in order';
+    const facts = { expected: backup.offset };
+    throw new SkeinError('invalid_request', message, { field: 'offset', facts });
   }
 
   private begin(): BackupReply {
     this.makeRoom();
     if (this.backups.size >= maxBackups) {
-      throw new SkeinError('overloaded', 'Too many backups in progress', {
-        facts: { limit: maxBackups },
-      });
+      const facts = { limit: maxBackups };
+      throw new SkeinError('overloaded', 'Too many backups in progress', { facts });
     }
     const source = this.replica.store.beginSnapshot();
     const id = randomUUID();

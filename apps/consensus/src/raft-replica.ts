@@ -203,9 +203,8 @@ export class RaftReplica {
 
   private get parts(): NonNullable<RaftReplica['opened']> {
     if (this.opened === undefined) {
-      throw new SkeinError('locked', 'Replica is locked: its log is encrypted', {
-        facts: { replicaId: this.options.config.replicaId },
-      });
+      const facts = { replicaId: this.options.config.replicaId };
+      throw new SkeinError('locked', 'Replica is locked: its log is encrypted', { facts });
     }
     return this.opened;
   }

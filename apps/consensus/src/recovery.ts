@@ -45,14 +45,12 @@ export class Recovery {
     if (action === 'preview') return preview;
     const { leader, role } = this.replica.core.status();
     if (force !== true && (leader !== null || role === 'leader')) {
-      throw new SkeinError('quorum_present', 'Cluster has a leader: no recovery needed', {
-        facts: { leader },
-      });
+      const facts = { leader };
+      throw new SkeinError('quorum_present', 'Cluster has a leader: no recovery needed', { facts });
     }
     if (token !== preview.token) {
-      throw new SkeinError('preview_outdated', 'Replica has changed since the preview', {
-        field: 'token',
-      });
+      const message = 'Replica has changed since the preview';
+      throw new SkeinError('preview_outdated', message, { field: 'token' });
     }
     return this.confirm(preview);
   }
@@ -67,9 +65,8 @@ export class Recovery {
       learners: [],
     });
     if (outcome?.accepted !== true) {
-      throw new SkeinError('unavailable', 'Replica rejected the new configuration', {
-        facts: { reason: outcome?.code ?? 'no answer' },
-      });
+      const facts = { reason: outcome?.code ?? 'no answer' };
+      throw new SkeinError('unavailable', 'Replica rejected the new configuration', { facts });
     }
     const { nextEpoch: epoch, configuration: before } = preview;
     this.randomPart = this.draw();
@@ -102,9 +99,7 @@ export class Recovery {
     const { fencedBy, core } = this.replica;
     const facts = { fencedBy };
     if (fencedBy > 0) {
-      throw new SkeinError('unavailable', 'A later epoch of the cluster exists', {
-        facts,
-      });
+      throw new SkeinError('unavailable', 'A later epoch of the cluster exists', { facts });
     }
     if (core.status().isInstalling) {
       throw new SkeinError('unavailable', 'A snapshot is being installed: try again');

@@ -256,9 +256,8 @@ export class AddressRouter {
   ): Promise<Reply> {
     const answer = await this.askLocal(networkId, command, context);
     if (answer !== null && 'outcome' in answer) return wireReply(answer);
-    throw new SkeinError('fenced', 'The actor is no longer active on this replica', {
-      facts: { network: networkId },
-    });
+    const facts = { network: networkId };
+    throw new SkeinError('fenced', 'The actor is no longer active on this replica', { facts });
   }
 
   private async waitBeforeRetry(

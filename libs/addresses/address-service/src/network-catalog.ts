@@ -359,7 +359,6 @@ function asStored(operation: Transaction['success'][number]): Transaction['succe
 }
 
 function tooBusy(): SkeinError {
-  return new SkeinError('overloaded', 'Too many concurrent changes of networks: try again', {
-    facts: { attempts: maxAttempts },
-  });
+  const message = 'Too many concurrent changes of networks: try again';
+  return new SkeinError('overloaded', message, { facts: { attempts: maxAttempts } });
 }

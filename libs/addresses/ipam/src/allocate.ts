@@ -154,10 +154,8 @@ function dynamicFamilies(
   if (families !== undefined && missing !== undefined && missing >= 0) {
     const facts = { families: view.families.map((family) => familyNames[family]) };
     const message = `${view.network.name} has no ${families[missing]} subnet`;
-    return refuse('address_outside_subnet', message, {
-      field: `requests.${index}.families.${missing}`,
-      facts,
-    });
+    const field = `requests.${index}.families.${missing}`;
+    return refuse('address_outside_subnet', message, { field, facts });
   }
   return accept(
     view.families.filter(
@@ -227,10 +225,8 @@ function confirm(
   if (isSame) return accept(describe(view, endpointId, mac));
   const facts = { endpointId, holds: held.map(textOf), mac };
   const message = `endpoint ${endpointId} already has other addresses`;
-  return refuse('invalid_request', message, {
-    field: `requests.${position.index}.addresses`,
-    facts,
-  });
+  const field = `requests.${position.index}.addresses`;
+  return refuse('invalid_request', message, { field, facts });
 }
 
 function isHeldFor(

@@ -72,10 +72,9 @@ export function update(
 }
 
 export function notFound(reference: string): Outcome<never> {
-  return refuse('endpoint_not_found', `Endpoint '${reference}' not found`, {
-    field: 'endpoint',
-    facts: { endpoint: reference },
-  });
+  const message = `Endpoint '${reference}' not found`;
+  const facts = { endpoint: reference };
+  return refuse('endpoint_not_found', message, { field: 'endpoint', facts });
 }
 
 /** Returns an error if the endpoint is on another host or was detached. An endpoint that is already attached is valid. */
@@ -114,10 +113,9 @@ export function takeNames(
     if (holder !== undefined && view.endpoints.has(holder)) {
       dependencies.key('name', name);
       const place = record.name === name ? 'name' : `aliases.${record.aliases.indexOf(name)}`;
-      return refuse('endpoint_name_taken', `Endpoint name '${name}' is already in use`, {
-        field: `${field}${place}`,
-        facts: { name, holder },
-      });
+      const message = `Endpoint name '${name}' is already in use`;
+      const facts = { name, holder };
+      return refuse('endpoint_name_taken', message, { field: `${field}${place}`, facts });
     }
     view.endpoints.writeName(name, record.id);
   }

@@ -291,8 +291,6 @@ function checkSize<Reply>(plan: Plan<Reply>): Outcome<Plan<Reply>> {
   const operations = plan.transaction.success.length;
   if (operations <= maxOperations) return accept(plan);
   const facts = { operations, limit: maxOperations };
-  return refuse('invalid_request', 'too many reserved addresses at once', {
-    field: 'subnets',
-    facts,
-  });
+  const message = 'too many reserved addresses at once';
+  return refuse('invalid_request', message, { field: 'subnets', facts });
 }

@@ -360,8 +360,6 @@ function revisionBefore(change: Change): number {
 function tooLarge(command: NetworkCommand, limit: number): Outcome<never> {
   const facts = { limit };
   const message = 'The request is too large for one transaction: split it';
-  return refuse('invalid_request', message, {
-    field: command.kind === 'allocate' ? 'requests' : 'endpoints',
-    facts,
-  });
+  const field = command.kind === 'allocate' ? 'requests' : 'endpoints';
+  return refuse('invalid_request', message, { field, facts });
 }

@@ -65,10 +65,8 @@ export function assertDurability(connection: Connection): void {
   const journal: unknown = connection.pragma('journal_mode', { simple: true });
   const synchronous: unknown = connection.pragma('synchronous', { simple: true });
   if (journal === 'wal' && synchronous === 2) return;
-  throw new RaftLogError('not_durable', 'SQLite is not configured to flush each commit', {
-    journal,
-    synchronous,
-  });
+  const message = 'SQLite is not configured to flush each commit';
+  throw new RaftLogError('not_durable', message, { journal, synchronous });
 }
 
 const tables = [

@@ -66,8 +66,6 @@ function fittingEvents({ events }: RevisionEvents): RevisionEvents['events'] {
 
 function tooLarge(revision: number): SkeinError {
   const message = `Revision ${revision} is too large for one answer: request it in parts with 'fromEvent', starting at 0`;
-  return new SkeinError('payload_too_large', message, {
-    field: 'fromEvent',
-    facts: { revision, limitBytes: maxReplyBytes },
-  });
+  const facts = { revision, limitBytes: maxReplyBytes };
+  return new SkeinError('payload_too_large', message, { field: 'fromEvent', facts });
 }

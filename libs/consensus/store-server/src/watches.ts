@@ -105,13 +105,8 @@ export class Watches {
       return;
     }
     if (!deliverPattern.test(opening.deliver)) {
-      throw new SkeinError(
-        'invalid_request',
-        `Events can only be delivered to ${subjectPrefix}.watch.<name>`,
-        {
-          field: 'deliver',
-        },
-      );
+      const message = `Events can only be delivered to ${subjectPrefix}.watch.<name>`;
+      throw new SkeinError('invalid_request', message, { field: 'deliver' });
     }
     if (this.watches.size >= maxWatches) {
       throw new SkeinError('overloaded', 'Too many watches', { facts: { limit: maxWatches } });
@@ -119,10 +114,9 @@ export class Watches {
     const { revision, compactRevision } = this.store.status;
     const next = opening.fromRevision || revision + 1;
     if (next <= compactRevision) {
-      throw new SkeinError('revision_compacted', 'Revision has been compacted', {
-        field: 'fromRevision',
-        facts: { compactRevision },
-      });
+      const message = 'Revision has been compacted';
+      const facts = { compactRevision };
+      throw new SkeinError('revision_compacted', message, { field: 'fromRevision', facts });
     }
     this.watches.set(opening.watch, {
       id: opening.watch,

@@ -183,9 +183,7 @@ export class DeviceCatalog {
     const request = { network: entry.networkId, endpoint: entry.id, waitMs: 1_000 };
     await detachments.delete(request, context);
     const reason = fault?.message ?? 'its kernel lacks the peer';
-    throw new SkeinError(
-      'program_failed',
-      `Host ${entry.host} cannot let the device in: ${reason}`,
-    );
+    const message = `Host ${entry.host} cannot let the device in: ${reason}`;
+    throw new SkeinError('program_failed', message);
   }
 }

@@ -145,10 +145,9 @@ function refuseOverlapInSandbox(view: FreshView, network: NetworkEntry, plan: Pl
       if (host !== plan.host.id || sandbox?.netns !== netns) continue;
       const [own, theirs] = overlap;
       const message = `${own} overlaps ${theirs} of network ${other.name}, to which ${netns} is already attached as ${name}`;
-      throw new SkeinError('subnet_overlap', message, {
-        field: `endpoints.${plan.index}.sandbox.netns`,
-        facts: { cidr: own, overlaps: theirs, network: other.name, endpoint: name },
-      });
+      const field = `endpoints.${plan.index}.sandbox.netns`;
+      const facts = { cidr: own, overlaps: theirs, network: other.name, endpoint: name };
+      throw new SkeinError('subnet_overlap', message, { field, facts });
     }
   }
 }
@@ -248,16 +247,13 @@ export function draftOf(plan: Planned, networkId: string, created: Cause): Draft
 }
 
 function hostNotUp({ host, index }: Planned): SkeinError {
-  return new SkeinError('host_not_up', `Host ${host.name} is not up`, {
-    field: `endpoints.${index}.host`,
-    facts: { host: host.id, state: host.state, since: host.since },
-  });
+  const message = `Host ${host.name} is not up`;
+  const facts = { host: host.id, state: host.state, since: host.since };
+  return new SkeinError('host_not_up', message, { field: `endpoints.${index}.host`, facts });
 }
 
 function hostDraining({ host, index }: Planned): SkeinError {
   const message = `Host ${host.name} is drained and accepts no new endpoints`;
-  return new SkeinError('host_draining', message, {
-    field: `endpoints.${index}.host`,
-    facts: { host: host.id },
-  });
+  const facts = { host: host.id };
+  return new SkeinError('host_draining', message, { field: `endpoints.${index}.host`, facts });
 }

@@ -289,11 +289,8 @@ export class Attachments {
       }
       return { endpoint: { ...record.endpoint, revision: kv.modRevision } };
     }
-    throw new SkeinError(
-      'idempotency_key_reused',
-      'This Idempotency-Key was used for another request',
-      { field: 'Idempotency-Key' },
-    );
+    const message = 'This Idempotency-Key was used for another request';
+    throw new SkeinError('idempotency_key_reused', message, { field: 'Idempotency-Key' });
   }
 
   /**

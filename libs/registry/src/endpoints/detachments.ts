@@ -121,8 +121,7 @@ function possibleReferences(reference: string): { endpointIds: string[]; name?: 
 }
 
 function notFound(network: NetworkEntry, reference: string): SkeinError {
-  return new SkeinError('endpoint_not_found', `Endpoint '${reference}' not found`, {
-    field: 'endpoint',
-    facts: { network: network.id, endpoint: reference },
-  });
+  const message = `Endpoint '${reference}' not found`;
+  const facts = { network: network.id, endpoint: reference };
+  return new SkeinError('endpoint_not_found', message, { field: 'endpoint', facts });
 }

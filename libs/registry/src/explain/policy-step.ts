@@ -48,9 +48,8 @@ export function askedPort(text: string): AskedPort {
   const isOne = one?.protocol === 'icmp' || (one?.from !== undefined && one.to === undefined);
   if (one !== undefined && isOne && others.length === 0)
     return { protocol: one.protocol, port: one.from };
-  throw new SkeinError('invalid_request', 'Expected one port, such as 5432, 53/udp or icmp', {
-    field: 'port',
-  });
+  const message = 'Expected one port, such as 5432, 53/udp or icmp';
+  throw new SkeinError('invalid_request', message, { field: 'port' });
 }
 
 /** Rules name the ports of containers. So a published port stands for its target, and no port for all targets. */

@@ -95,9 +95,8 @@ async function askInParts(
     if (reply.partsHeld <= held) losses += 1;
     held = Math.min(reply.partsHeld, parts.length - 1);
   }
-  throw new SkeinError('unavailable', 'The agent repeatedly lost parts of its state', {
-    facts: { parts: parts.length },
-  });
+  const facts = { parts: parts.length };
+  throw new SkeinError('unavailable', 'The agent repeatedly lost parts of its state', { facts });
 }
 
 /** A snapshot is the delta from an empty share. */

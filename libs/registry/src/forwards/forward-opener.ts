@@ -70,9 +70,8 @@ export class ForwardOpener {
     const serving = backends.filter(isLive);
     if (serving.length > 0) return serving.map(({ endpoint }) => endpoint);
     const hint = `See skein service show ${network.name} ${name}. A container that is not ready can be reached by its own name.`;
-    throw new SkeinError('connect_failed', `Service '${name}' has no backend that serves`, {
-      facts: { hint },
-    });
+    const message = `Service '${name}' has no backend that serves`;
+    throw new SkeinError('connect_failed', message, { facts: { hint } });
   }
 
   /** For a clear error. The agent checks it too, and again with each change (P10). */

@@ -138,10 +138,8 @@ export function refuseRemoved(
     `containers and run 'skein host readmit ${id}' on a manager. Then let it join again`;
   const { epoch } = removed;
   const { at: removedAt } = removed.removed;
-  throw new SkeinError('host_removed', message, {
-    field: 'id',
-    facts: { host: id, bootId, epoch, removedAt },
-  });
+  const facts = { host: id, bootId, epoch, removedAt };
+  throw new SkeinError('host_removed', message, { field: 'id', facts });
 }
 
 export function recordOf({ revision: _, ...record }: HostEntry): HostRecord {

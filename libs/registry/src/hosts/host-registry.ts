@@ -381,10 +381,9 @@ export class HostRegistry {
       if (other.id === id) continue;
       const field = other.name === name ? 'name' : other.vtep === vtep ? 'vtep' : undefined;
       if (field === undefined) continue;
-      throw new SkeinError('host_conflict', `Host ${other.id} already uses this ${field}`, {
-        field,
-        facts: { host: other.id, [field]: other[field], ...(field === 'vtep' && { hint }) },
-      });
+      const message = `Host ${other.id} already uses this ${field}`;
+      const facts = { host: other.id, [field]: other[field], ...(field === 'vtep' && { hint }) };
+      throw new SkeinError('host_conflict', message, { field, facts });
     }
   }
 

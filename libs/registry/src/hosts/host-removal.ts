@@ -140,10 +140,8 @@ export class HostRemoval {
     const key = keys.removedHost(hostId);
     const kv = await store.get(key, { context });
     if (kv === undefined) {
-      throw new SkeinError('host_not_found', `Removed host '${hostId}' not found`, {
-        field: 'host',
-        facts: { host: hostId },
-      });
+      const message = `Removed host '${hostId}' not found`;
+      throw new SkeinError('host_not_found', message, { field: 'host', facts: { host: hostId } });
     }
     const { record, revision: readAt } = tombstoneOf(kv);
     const compare = [fence(), unchangedKey(key, readAt)];

@@ -23,13 +23,8 @@ export const joinTokenText = (id: string, secret: string): string => `${prefix}-
 export function parseJoinToken(text: string): { readonly id: string; readonly secret: string } {
   const [, id, secret] = joinTokenPattern.exec(text.trim()) ?? [];
   if (id !== undefined && secret !== undefined) return { id, secret };
-  throw new SkeinError(
-    'join_token_malformed',
-    `Invalid join token: expected ${prefix}-<id>-<secret>`,
-    {
-      field: 'token',
-    },
-  );
+  const message = `Invalid join token: expected ${prefix}-<id>-<secret>`;
+  throw new SkeinError('join_token_malformed', message, { field: 'token' });
 }
 
 /**

@@ -7,10 +7,8 @@ import type { RequestContext } from '@skein/messaging';
 import type { Store } from '@skein/store-client';
 
 export function notJoined(host: string): SkeinError {
-  return new SkeinError('host_not_joined', `Host '${host}' has not joined with this key`, {
-    field: 'host',
-    facts: { host },
-  });
+  const message = `Host '${host}' has not joined with this key`;
+  return new SkeinError('host_not_joined', message, { field: 'host', facts: { host } });
 }
 
 export async function unknownKeyRefusal(
@@ -36,8 +34,6 @@ export async function unknownKeyRefusal(
     `Host ${host} was removed from the cluster. To clean this machine, run 'skein leave' on it. ` +
     "To bring it back, restart it, and run 'skein join TOKEN' with a new token";
   // Agents try their join tokens only after this code.
-  return new SkeinError('host_not_joined', message, {
-    field: 'host',
-    facts: { host, isRemoved: true, wasManager },
-  });
+  const facts = { host, isRemoved: true, wasManager };
+  return new SkeinError('host_not_joined', message, { field: 'host', facts });
 }

@@ -177,9 +177,8 @@ export class Managers extends PeriodicTask {
   /** For a host that wants to leave the cluster. */
   async demandWorker(id: string): Promise<void> {
     if (!(await this.has(id))) return;
-    throw new SkeinError('host_in_use', `Host ${id} is a manager`, {
-      facts: { hint: `First run: skein host demote ${id}` },
-    });
+    const facts = { hint: `First run: skein host demote ${id}` };
+    throw new SkeinError('host_in_use', `Host ${id} is a manager`, { facts });
   }
 
   async has(id: string): Promise<boolean> {
@@ -348,9 +347,8 @@ export class Managers extends PeriodicTask {
     const others = managers.filter((each) => each.id !== id && each.state === 'active');
     if (!others.some((other) => this.options.view.state.host(other.id)?.state === 'up')) {
       const only = others.length === 0 ? 'the only manager' : 'the only manager that is up';
-      throw new SkeinError('invalid_configuration', `Host ${id} is ${only}`, {
-        facts: { hint: 'First promote another host: skein host promote HOST' },
-      });
+      const facts = { hint: 'First promote another host: skein host promote HOST' };
+      throw new SkeinError('invalid_configuration', `Host ${id} is ${only}`, { facts });
     }
     const consensus = await this.#consensus();
     if (hasQuorumWithout(consensus, id)) return consensus;

@@ -63,10 +63,9 @@ function without(network: Network, before: readonly PolicyRule[], given: readonl
   const known = new Set(before.map(({ name }) => name));
   const rule = [...names].find((name) => !known.has(name));
   if (rule === undefined) return before.filter(({ name }) => !names.has(name));
-  throw new SkeinError('rule_not_found', `Rule '${rule}' not found in network ${network.name}`, {
-    field: 'names',
-    facts: { network: network.name, rule },
-  });
+  const message = `Rule '${rule}' not found in network ${network.name}`;
+  const facts = { network: network.name, rule };
+  throw new SkeinError('rule_not_found', message, { field: 'names', facts });
 }
 
 /** A prefix of the network itself would never match. */

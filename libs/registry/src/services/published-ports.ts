@@ -200,8 +200,6 @@ function isMasqueraded(endpoint: EndpointEntry, ports: readonly PublishedPort[])
 
 function notFound({ name: network }: NetworkEntry, service: string): SkeinError {
   const message = `Service '${service}' not found on network ${network}: start its containers first, or use \`skein service create ${network} ${service}\``;
-  return new SkeinError('service_not_found', message, {
-    field: 'service',
-    facts: { network, service },
-  });
+  const facts = { network, service };
+  return new SkeinError('service_not_found', message, { field: 'service', facts });
 }

@@ -215,10 +215,8 @@ function notFound(
 ): never {
   const why = labelFaults.map((fault) => `. Label skein.publish has no effect: ${fault}`).join('');
   const message = `Service '${service}' not found on network ${network}${why}`;
-  throw new SkeinError('service_not_found', message, {
-    field: 'service',
-    facts: { network, service },
-  });
+  const facts = { network, service };
+  throw new SkeinError('service_not_found', message, { field: 'service', facts });
 }
 
 function inUse(service: string, backends: readonly string[]): SkeinError {

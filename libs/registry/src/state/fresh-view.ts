@@ -176,9 +176,8 @@ export class FreshView {
   /** Throws `unavailable` if the view does not reach the revision in time. */
   async demandReached(revision: number, deadline: Deadline): Promise<void> {
     if (await this.reached(revision, Math.min(catchUpMs, deadline.remainingMs()))) return;
-    throw new SkeinError('unavailable', `The registry has not received revision ${revision} yet`, {
-      facts: { revision, seen: this.revision },
-    });
+    const message = `The registry has not received revision ${revision} yet`;
+    throw new SkeinError('unavailable', message, { facts: { revision, seen: this.revision } });
   }
 
   /** Hosts of endpoints that were attached after this view's revision. Empty if the store does not answer in time. */
@@ -200,20 +199,17 @@ export class FreshView {
     }
     const found = this.network(reference);
     if (found !== undefined) return found;
-    throw new SkeinError('network_not_found', `Network '${reference}' not found`, {
-      field: 'network',
-      facts: { network: reference },
-    });
+    const message = `Network '${reference}' not found`;
+    const facts = { network: reference };
+    throw new SkeinError('network_not_found', message, { field: 'network', facts });
   }
 
   async findHost(reference: string, deadline: Deadline): Promise<HostEntry> {
     if (this.host(reference) === undefined) await this.refresh(keys.hosts, deadline);
     const found = this.host(reference);
     if (found !== undefined) return found;
-    throw new SkeinError('host_not_found', `Host '${reference}' not found`, {
-      field: 'host',
-      facts: { host: reference },
-    });
+    const message = `Host '${reference}' not found`;
+    throw new SkeinError('host_not_found', message, { field: 'host', facts: { host: reference } });
   }
 
   async findEndpoint(
@@ -228,10 +224,8 @@ export class FreshView {
     const found = this.endpoint(networkId, reference);
     if (found !== undefined) return found;
     const message = `Endpoint '${reference}' not found${this.stoppedNote(networkId, reference)}`;
-    throw new SkeinError('endpoint_not_found', message, {
-      field: 'endpoint',
-      facts: { network: networkId, endpoint: reference },
-    });
+    const facts = { network: networkId, endpoint: reference };
+    throw new SkeinError('endpoint_not_found', message, { field: 'endpoint', facts });
   }
 
   /** Returns the end of a sentence if a stopped container has this name, and otherwise ''. */

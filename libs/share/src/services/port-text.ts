@@ -31,9 +31,8 @@ export function parsePorts(text: string, field = 'ports'): SharedPort[] {
 
 function parsePort(text: string, field: string): SharedPort {
   const fail = (reason: string): never => {
-    throw new SkeinError('invalid_request', `Invalid port '${text.slice(0, 80)}': ${reason}`, {
-      field,
-    });
+    const message = `Invalid port '${text.slice(0, 80)}': ${reason}`;
+    throw new SkeinError('invalid_request', message, { field });
   };
   const match = pattern.exec(text.toLowerCase());
   const isBareIpv6 = /^[^[]*(::|(:.*){3})/.test(text.slice(0, 80));

@@ -75,8 +75,6 @@ function startsBeforeEnd(one: Span, other: Span): boolean {
 }
 
 function goneResults(): SkeinError {
-  return new SkeinError(
-    'request_superseded',
-    'The write was committed, but its results are unknown',
-  );
+  const message = 'The write was committed, but its results are unknown';
+  return new SkeinError('request_superseded', message);
 }

@@ -44,7 +44,6 @@ export class Retries {
 
 /** Ends the attempts of a write. Becomes `unknown_outcome` for the caller. */
 export function outcomeUnknown(cause?: unknown): SkeinError {
-  return new SkeinError('request_superseded', 'etcd cannot tell whether the write was committed', {
-    cause,
-  });
+  const message = 'etcd cannot tell whether the write was committed';
+  return new SkeinError('request_superseded', message, { cause });
 }

@@ -7,10 +7,7 @@ import { refuse, type Fault } from './types';
 
 export function leaseFault(state: StoreState, lease: string | undefined, path: string): Fault {
   if (lease === undefined || state.leases.has(lease)) return undefined;
-  return refuse('lease_not_found', 'Lease not found', {
-    field: `${path}lease`,
-    facts: { lease },
-  });
+  return refuse('lease_not_found', 'Lease not found', { field: `${path}lease`, facts: { lease } });
 }
 
 /** Whether the state as of `revision` can be read; 0 and absent are now. */
@@ -56,15 +53,12 @@ export function growthFault(state: StoreState, bytes: number): Fault {
   const isRaised = state.alarms.some(({ alarm }) => alarm === 'nospace');
   if (!isRaised && (quotaBytes === 0 || state.bytes + bytes <= quotaBytes)) return undefined;
   if (!isRaised) state.alarms = [...state.alarms, { alarm: 'nospace', at: state.at }];
-  return refuse('no_space', 'Store quota exceeded', {
-    facts: { bytes: state.bytes, quotaBytes },
-  });
+  return refuse('no_space', 'Store quota exceeded', { facts: { bytes: state.bytes, quotaBytes } });
 }
 
 export function protocolFault(state: StoreState, needed: number): Fault {
   const { protocolVersion } = state;
   if (needed <= protocolVersion) return undefined;
-  return refuse('version_unsupported', 'Not supported by all members yet', {
-    facts: { protocolVersion, needed },
-  });
+  const facts = { protocolVersion, needed };
+  return refuse('version_unsupported', 'Not supported by all members yet', { facts });
 }

@@ -76,8 +76,6 @@ class Footprint {
 }
 
 function twice(key: string, path: string): Fault {
-  return refuse('invalid_request', 'A transaction can write each key only once', {
-    field: `${path}key`,
-    facts: { key },
-  });
+  const message = 'A transaction can write each key only once';
+  return refuse('invalid_request', message, { field: `${path}key`, facts: { key } });
 }

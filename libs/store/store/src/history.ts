@@ -80,14 +80,9 @@ export class History {
 
   since(query: EventsQuery, index: KeyIndex): Outcome<EventsSlice> {
     if (query.from < this.first) {
-      return refuse(
-        'revision_compacted',
-        `Events before revision ${this.first} have been compacted`,
-        {
-          field: 'fromRevision',
-          facts: { compactRevision: this.first - 1 },
-        },
-      );
+      const message = `Events before revision ${this.first} have been compacted`;
+      const facts = { compactRevision: this.first - 1 };
+      return refuse('revision_compacted', message, { field: 'fromRevision', facts });
     }
     const end = Math.min(this.next, query.from + (query.limit ?? Infinity));
     const { maxCharacters = Infinity } = query;

@@ -83,10 +83,8 @@ export class SnapshotLoader {
   private begin(header: SnapshotHeader): void {
     if (header.format !== 'skein-store') throw damaged('unknown file format');
     if (header.version !== snapshotVersion) {
-      throw new StoreSnapshotError(
-        'snapshot_version',
-        `version ${header.version} is not supported: this release reads version ${snapshotVersion}`,
-      );
+      const message = `version ${header.version} is not supported: this release reads version ${snapshotVersion}`;
+      throw new StoreSnapshotError('snapshot_version', message);
     }
     const { state } = this;
     const { granted, grants } = header.leaseCounters;

@@ -139,9 +139,8 @@ export function deleteFault(
 }
 
 function tooLarge(path: string): Fault {
-  return refuse('payload_too_large', 'The previous values are too large for one answer', {
-    field: `${path}previous`,
-  });
+  const message = 'The previous values are too large for one answer';
+  return refuse('payload_too_large', message, { field: `${path}previous` });
 }
 
 function runStep(state: StoreState, step: Step, draft: Draft, room: Room): OperationResult {

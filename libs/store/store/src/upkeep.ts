@@ -40,10 +40,8 @@ export function endLease(
   if (fault !== undefined) return fault;
   const grant = 'grant' in request ? request.grant : undefined;
   if (grant !== undefined && state.leases.get(lease)?.grant !== grant) {
-    return refuse('lease_not_found', 'The lease with this name has been granted again', {
-      field: 'grant',
-      facts: { lease },
-    });
+    const message = 'The lease with this name has been granted again';
+    return refuse('lease_not_found', message, { field: 'grant', facts: { lease } });
   }
   const draft = new Draft(state);
   const keys = state.leases.end(lease);

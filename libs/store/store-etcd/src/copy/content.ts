@@ -80,8 +80,6 @@ export function refuseLarge(large: readonly KeyValue[], limit: string): void {
   if (first === undefined) return;
   const others = large.length === 1 ? '' : ` and ${large.length - 1} more`;
   const message = `Too large for the new store, which accepts ${limit}: '${first.key.slice(0, 100)}'${others}. Shorten or delete them, then copy again`;
-  throw new SkeinError('invalid_request', message, {
-    field: 'from',
-    facts: { keys: large.slice(0, 10).map(({ key }) => key.slice(0, 100)) },
-  });
+  const facts = { keys: large.slice(0, 10).map(({ key }) => key.slice(0, 100)) };
+  throw new SkeinError('invalid_request', message, { field: 'from', facts });
 }
