@@ -467,11 +467,15 @@ export class CommittedState<Of extends Facts = Facts> {
   }
 
   #networkState(id: string): NetworkState<Of> {
-    return this.#networks.getOrInsertComputed(id, () => new NetworkState());
+    let network = this.#networks.get(id);
+    if (network === undefined) this.#networks.set(id, (network = new NetworkState()));
+    return network;
   }
 
   #hostState(id: string): HostState<Of['host']> {
-    return this.#hosts.getOrInsertComputed(id, () => new HostState(id));
+    let host = this.#hosts.get(id);
+    if (host === undefined) this.#hosts.set(id, (host = new HostState(id)));
+    return host;
   }
 }
 

@@ -74,7 +74,8 @@ export class KeptShare {
   }
 
   #listOf(kind: ShareKind): Item[] {
-    const list = this.#lists.getOrInsertComputed(kind, () => [...this.#items[kind].values()]);
+    const list = this.#lists.get(kind) ?? [...this.#items[kind].values()];
+    this.#lists.set(kind, list);
     return list;
   }
 

@@ -60,8 +60,9 @@ export class NetworkHosts {
 
   /** Returns true if the host has got its first address in the network, or lost its last one. */
   change(hostId: string, reason: HostReason, by: 1 | -1): boolean {
-    const counts = this.#counts.getOrInsert(hostId, {});
+    const counts = this.#counts.get(hostId) ?? {};
     counts[reason] = (counts[reason] ?? 0) + by;
+    this.#counts.set(hostId, counts);
     if (!this.has(hostId)) this.#counts.delete(hostId);
     const { size } = this.withAddresses;
     this.withAddresses[this.has(hostId, withAddresses) ? 'add' : 'delete'](hostId);

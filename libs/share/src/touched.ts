@@ -22,7 +22,8 @@ export class TouchedByHost {
   readonly byHost = new Map<string, Touched>();
 
   touch(hostId: string, kind: ShareKind, id: string): void {
-    const touched = this.byHost.getOrInsertComputed(hostId, nothingTouched);
+    let touched = this.byHost.get(hostId);
+    if (touched === undefined) this.byHost.set(hostId, (touched = nothingTouched()));
     touched[kind].add(id);
   }
 

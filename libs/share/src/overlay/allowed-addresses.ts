@@ -66,8 +66,10 @@ export function allowedIn(network: Network, texts: readonly string[], field: str
   const { allowedOfEndpoint: limit } = routingLimits;
   if (allowed.length <= limit) return allowed;
   const message = `The endpoint would have ${allowed.length} allowed addresses: the limit is ${limit}`;
-  const facts = { limit, wanted: allowed.length };
-  throw new SkeinError('limit_reached', message, { field, facts });
+  throw new SkeinError('limit_reached', message, {
+    field,
+    facts: { limit, wanted: allowed.length },
+  });
 }
 
 /**

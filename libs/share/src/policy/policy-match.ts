@@ -101,7 +101,8 @@ export class SelectorIndex {
       const [[key, value] = ['', '']] = Object.entries(labels);
       if (name !== undefined) append(this.#byName, name, keyed);
       else {
-        const values = this.#byLabel.getOrInsertComputed(key, () => new Map());
+        const values = this.#byLabel.get(key) ?? new Map<string, Keyed[]>();
+        this.#byLabel.set(key, values);
         append(values, value, keyed);
       }
     }

@@ -31,8 +31,9 @@ export function parsePorts(text: string, field = 'ports'): SharedPort[] {
 
 function parsePort(text: string, field: string): SharedPort {
   const fail = (reason: string): never => {
-    const message = `Invalid port '${text.slice(0, 80)}': ${reason}`;
-    throw new SkeinError('invalid_request', message, { field });
+    throw new SkeinError('invalid_request', `Invalid port '${text.slice(0, 80)}': ${reason}`, {
+      field,
+    });
   };
   const match = pattern.exec(text.toLowerCase());
   const isBareIpv6 = /^[^[]*(::|(:.*){3})/.test(text.slice(0, 80));

@@ -132,7 +132,11 @@ export class PeerShares {
   }
 
   #member(id: string): Member {
-    const create = (): Member => ({ id, reasons: new Map(), hashes: new Map(), sum: zeroHash });
-    return this.#members.getOrInsertComputed(id, create);
+    let member = this.#members.get(id);
+    if (member === undefined) {
+      member = { id, reasons: new Map(), hashes: new Map(), sum: zeroHash };
+      this.#members.set(id, member);
+    }
+    return member;
   }
 }
