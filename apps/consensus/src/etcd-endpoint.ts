@@ -36,14 +36,7 @@ export class EtcdEndpoint {
 
   async start(): Promise<void> {
     const { config, messenger, logger } = this;
-    const {
-      etcdPort,
-      etcdFd,
-      etcdAddress: address,
-      etcdTlsCert,
-      etcdTlsKey,
-      etcdTlsClientCa,
-    } = config;
+    const { etcdPort, etcdFd, etcdAddress: address } = config;
     if (etcdPort === undefined && etcdFd === undefined) return;
     // Loaded only here, since gRPC would take memory in every replica.
     const { EtcdApi } = await import('@skein/etcd-api');
@@ -56,6 +49,7 @@ export class EtcdEndpoint {
         messenger.request(backupContract, request, { instance: config.replicaId }),
       roleOf: config.etcdAuth === 'off' ? null : (token) => this.roleOf(token),
     });
+    const { etcdTlsCert, etcdTlsKey, etcdTlsClientCa } = config;
     const pair = readKeyPair(
       [etcdTlsCert, 'SKEIN_ETCD_TLS_CERT'],
       [etcdTlsKey, 'SKEIN_ETCD_TLS_KEY'],
@@ -83,18 +77,8 @@ export class EtcdEndpoint {
     const { leader: leaderId, term, lastIndex, configuration } = replica.core.status();
     const { revision, appliedIndex, bytes, quotaBytes } = replica.store.status;
     const isLearner = configuration.learners.includes(replicaId);
-    return {
-      clusterId,
-      replicaId,
-      leaderId,
-      term,
-      revision,
-      lastIndex,
-      appliedIndex,
-      bytes,
-      quotaBytes,
-      isLearner,
-    };
+    const ofStore = { revision, appliedIndex, bytes, quotaBytes };
+    return { clusterId, replicaId, leaderId, term, lastIndex, isLearner, ...ofStore };
   }
 
   private members(): Promise<MemberAddress[]> {
@@ -124,9 +108,7 @@ export class EtcdEndpoint {
 function roleIn(kv: KeyValue | undefined, token: string): Role | undefined {
   if (kv === undefined) return undefined;
   const { digest, role, expiresAt = Infinity } = accessRecordSchema.parse(JSON.parse(kv.value));
-  const isRight = timingSafeEqual(
-    Buffer.from(digest, 'hex'),
-    createHash('sha256').update(token).digest(),
-  );
+  const given = createHash('sha256').update(token).digest();
+  const isRight = timingSafeEqual(Buffer.from(digest, 'hex'), given);
   return isRight && expiresAt > Date.now() ? role : undefined;
 }

@@ -79,11 +79,9 @@ export class Peers {
     // Peers often get the same message object, which is encoded only once.
     const encoded = new Map<RaftMessage, Uint8Array>();
     for (const [to, waiting] of this.outgoing) {
-      const parts = waiting.map((part) => {
-        if (part instanceof Uint8Array) return part;
-        const bytes = encoded.getOrInsertComputed(part, encodeRaftMessage);
-        return bytes;
-      });
+      const parts = waiting.map((part) =>
+        part instanceof Uint8Array ? part : encoded.getOrInsertComputed(part, encodeRaftMessage),
+      );
       this.publish(to, parts);
     }
     this.outgoing.clear();

@@ -189,13 +189,11 @@ export class RaftReplica {
 
   /** Transfers leadership if possible, which spares clients an election, and waits until the last writes are answered. */
   async stop(): Promise<void> {
-    if (this.opened !== undefined) {
-      const { core } = this.opened;
-      if (core.status().role === 'leader') {
-        core.transfer(null, () => undefined);
-        await until(() => core.status().role !== 'leader', handOverMs);
-        await until(() => core.writesInFlight === 0, lastWritesMs);
-      }
+    const core = this.opened?.core;
+    if (core?.status().role === 'leader') {
+      core.transfer(null, () => undefined);
+      await until(() => core.status().role !== 'leader', handOverMs);
+      await until(() => core.writesInFlight === 0, lastWritesMs);
     }
     this.halt();
     await this.opened?.log.close();
@@ -260,6 +258,7 @@ export class RaftReplica {
     const { config, logger, logWorker } = this.options;
     const { clusterId, replicaId, dataDir } = config;
     const initial = initialConfiguration(config);
+    const onFailure = (error: Error): void => this.fail(error);
     const log = await RaftLog.open({
       directory: dataDir,
       clusterId,
@@ -268,27 +267,19 @@ export class RaftReplica {
       encryption: key === null ? null : { key },
       ...(logWorker === undefined ? {} : { worker: logWorker }),
       onDurable: (writes) => edge.durable(writes),
-      onFailure: (error) => this.fail(error),
+      onFailure,
     });
-    const edge = new LogEdge(
-      log,
-      () => this.core,
-      (error) => this.fail(error),
-    );
+    const edge = new LogEdge(log, () => this.core, onFailure);
     if (log.repair !== null) {
       logger.error(log.repair, 'the log is damaged: fetching lost entries from the leader');
     }
     const store = await loadStore(log);
-    const restored = {
-      ...log.restored,
-      configuration: initial,
-      configurationIndex: 0,
-      isNew: isEmpty(log.restored),
-    };
+    const isNew = isEmpty(log.restored);
+    const restored = { ...log.restored, configuration: initial, configurationIndex: 0, isNew };
     const core = this.coreWith(edge, store, restored);
     this.peers.epoch = log.meta.epoch;
     this.opened = { core, log, edge };
-    if (restored.isNew && config.voters.length > 1 && !config.join) {
+    if (isNew && config.voters.length > 1 && !config.join) {
       this.bootstrap = this.bootstrapOf((hardState) => ({ ...restored, hardState }));
     }
   }

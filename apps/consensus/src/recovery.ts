@@ -59,11 +59,8 @@ export class Recovery {
     const { replicaId, clusterId } = this.config;
     this.checkCanLead();
     await this.replica.raiseEpoch(preview.nextEpoch);
-    const outcome = this.replica.core.forceConfiguration({
-      incoming: [replicaId],
-      outgoing: [],
-      learners: [],
-    });
+    const alone = { incoming: [replicaId], outgoing: [], learners: [] };
+    const outcome = this.replica.core.forceConfiguration(alone);
     if (outcome?.accepted !== true) {
       const facts = { reason: outcome?.code ?? 'no answer' };
       throw new SkeinError('unavailable', 'Replica rejected the new configuration', { facts });

@@ -28,11 +28,8 @@ export const directoryLost: RepairReport = {
   setAside: '',
 };
 
-export function initialConfiguration({
-  voters,
-  join: joins,
-}: ConsensusConfiguration): Configuration {
-  return { incoming: joins ? [] : [...voters].sort(), outgoing: [], learners: [] };
+export function initialConfiguration({ voters, join }: ConsensusConfiguration): Configuration {
+  return { incoming: join ? [] : [...voters].sort(), outgoing: [], learners: [] };
 }
 
 /** True on the first start, and after the disk was replaced. */

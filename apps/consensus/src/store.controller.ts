@@ -113,10 +113,8 @@ export class StoreController {
     return answerOf<ReplyOf<typeof leasesContract>>((answer) =>
       core.leases((listed) => {
         if (!listed.ok) return answer(listed);
-        const leases = listed.reply.map((each) => ({
-          ...each,
-          ...ownerOf(core.store, each.lease),
-        }));
+        const { store } = core;
+        const leases = listed.reply.map((each) => ({ ...each, ...ownerOf(store, each.lease) }));
         answer({ ok: true, reply: { leases } });
       }),
     );

@@ -10,11 +10,8 @@ export class StuckRecovery {
   constructor(private readonly logger: ServiceLogger) {}
 
   /** To be called every few seconds. */
-  check({
-    isRecovering,
-    leader,
-    configuration,
-  }: Pick<RaftStatus, 'isRecovering' | 'leader' | 'configuration'>): void {
+  check(status: Pick<RaftStatus, 'isRecovering' | 'leader' | 'configuration'>): void {
+    const { isRecovering, leader, configuration } = status;
     this.checksWithoutLeader = isRecovering && leader === null ? this.checksWithoutLeader + 1 : 0;
     if (this.checksWithoutLeader !== 2) return;
     this.logger.error(

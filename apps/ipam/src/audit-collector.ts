@@ -14,6 +14,8 @@ import {
   type auditContract,
   type ParsedRequestOf,
   type ReplyOf,
+  type Contract,
+  type RequestOf,
 } from '@skein/contracts';
 import { Auditor, type KernelBelief } from '@skein/audit';
 import { Messenger, type Logger, type RequestContext } from '@skein/messaging';
@@ -34,41 +36,25 @@ export class AuditCollector {
     @Inject(Messenger) messenger: Messenger,
     @Inject(NetworkCatalog) private readonly catalog: NetworkCatalog,
   ) {
+    const ask = <C extends Contract>(contract: C, body: RequestOf<C>, instance?: string) =>
+      nullIfUnavailable(messenger.request(contract, body, { instance, timeoutMs: askTimeoutMs }));
     this.auditor = new Auditor({
       store,
       time: systemTime,
       logger,
       actors: {
-        belief: (network, bucket) =>
-          nullIfUnavailable(
-            messenger.request(
-              actorBeliefContract,
-              { network, bucket },
-              { instance: network, timeoutMs: askTimeoutMs },
-            ),
-          ),
+        belief: (network, bucket) => ask(actorBeliefContract, { network, bucket }, network),
         command: (network, command) => messenger.request(commandContract, { network, command }),
       },
       registry: {
-        view: (network, bucket) =>
-          nullIfUnavailable(
-            messenger.request(
-              registryViewContract,
-              { network, bucket },
-              { timeoutMs: askTimeoutMs },
-            ),
-          ),
+        view: (network, bucket) => ask(registryViewContract, { network, bucket }),
         reload: async () => {
           await nullIfUnavailable(messenger.request(reloadViewContract, {}));
         },
       },
       kernels: {
         belief: async (host, network) => {
-          const asked = { network, rows: true };
-          const timed = { instance: host, timeoutMs: askTimeoutMs };
-          const status = await nullIfUnavailable(
-            messenger.request(agentStatusContract, asked, timed),
-          );
+          const status = await ask(agentStatusContract, { network, rows: true }, host);
           return status === null ? null : kernelBelief(host, network, status);
         },
       },

@@ -6,17 +6,14 @@ import { commaList, wholeNumber } from '@skein/service-boot';
 import { idSchema } from '@skein/contracts';
 import * as z from 'zod';
 
-const cidrList = (fallback: string) =>
-  commaList()
-    .transform((list) => (list.length === 0 ? fallback.split(',').filter(Boolean) : list))
-    .transform((list, context): Cidr[] =>
-      list.flatMap((text) => {
-        const result = parseCidr(text);
-        if (result.ok) return [result.value];
-        context.addIssue({ code: 'custom', message: result.message });
-        return [];
-      }),
-    );
+const cidrList = commaList().transform((list, context): Cidr[] =>
+  list.flatMap((text) => {
+    const result = parseCidr(text);
+    if (result.ok) return [result.value];
+    context.addIssue({ code: 'custom', message: result.message });
+    return [];
+  }),
+);
 
 /** `10.0.0.0/8:24`: a prefix, and the length of the subnets into which it is divided. */
 const poolList = commaList().transform((list, context) =>
@@ -27,10 +24,8 @@ const poolList = commaList().transform((list, context) =>
     if (result.ok && subnetCount(result.value, prefixLength) > 0n) {
       return [{ cidr: result.value, prefixLength }];
     }
-    context.addIssue({
-      code: 'custom',
-      message: `'${text}' is not a pool: expected a value such as 10.0.0.0/8:24`,
-    });
+    const message = `'${text}' is not a pool: expected a value such as 10.0.0.0/8:24`;
+    context.addIssue({ code: 'custom', message });
     return [];
   }),
 );
@@ -41,7 +36,7 @@ export const ipamConfigSchema = z.object({
   /** Comes before the built-in pools. `skein init` sets it, so that `ipamPools` is left to the operator. */
   ipamFirstPool: poolList,
   /** Prefixes of the site that no network may use. */
-  ipamExcluded: cidrList(''),
+  ipamExcluded: cidrList,
   /** How long a released address rests before it is given to another endpoint. */
   ipamRestMs: wholeNumber({ min: 0, max: 86_400_000 }).default(30_000),
   /** Lease of an activation. After a replica fails, its networks wait this long for another one at most. */

@@ -25,10 +25,8 @@ import { UsageReport } from './usage-report';
       inject: [CONFIG, STORE],
       useFactory: (config: IpamConfig, store: Store) => {
         // Probes have their own addresses in every network.
-        const pools = {
-          pools: poolsOf(config),
-          excluded: [...config.ipamExcluded, cidr(probePrefix)],
-        };
+        const excluded = [...config.ipamExcluded, cidr(probePrefix)];
+        const pools = { pools: poolsOf(config), excluded };
         return new NetworkCatalog(store, pools, systemTime, () => randomBytes(9).toString('hex'));
       },
     },

@@ -96,24 +96,16 @@ export class ActiveReplica {
 
   /** Returns false if another replica is active. Otherwise runs the service and returns true when it has ended. */
   async #serveIfFree(): Promise<boolean> {
-    const { store, time, replicaId, ttlMs, logger } = this.options;
+    const { store, time, replicaId: replica, ttlMs, logger } = this.options;
     const held = await store.get(keys.actor(kind, id));
-    if (held !== undefined && replicaOf(held.value) !== replicaId) return false;
+    if (held !== undefined && replicaOf(held.value) !== replica) return false;
     let lost = false;
     const onLost = (reason: string): void => {
       lost = true;
       logger.warn({ reason }, 'activation lost');
       this.#wake?.();
     };
-    const activation = await Activation.take({
-      store,
-      time,
-      kind,
-      id,
-      replica: replicaId,
-      ttlMs,
-      onLost,
-    });
+    const activation = await Activation.take({ store, time, kind, id, replica, ttlMs, onLost });
     if (!(activation instanceof Activation)) return false;
     logger.info({ fencing: activation.fencing }, 'active');
     // With an old view it would send the agents an outdated state.

@@ -92,7 +92,7 @@ export interface Versioned<Record> {
   readonly modRevision: number;
 }
 
-export function put(key: string, record: unknown): Operation {
+export function put(key: string, record: unknown): Extract<Operation, { type: 'put' }> {
   return { type: 'put', key, value: JSON.stringify(record) };
 }
 

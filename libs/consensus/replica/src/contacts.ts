@@ -9,6 +9,7 @@ import {
   type NodeId,
   type RaftMessage,
   type RaftStatus,
+  type Configuration,
 } from '@skein/raft';
 import { standingMs } from './standings';
 import type { MemberStanding, ReplicaFact, ReplicaNotice } from './types';
@@ -103,10 +104,7 @@ export class Contacts {
   }
 }
 
-function belongs(
-  id: NodeId,
-  { incoming, outgoing, learners }: RaftStatus['configuration'],
-): boolean {
+function belongs(id: NodeId, { incoming, outgoing, learners }: Configuration): boolean {
   return incoming.includes(id) || outgoing.includes(id) || learners.includes(id);
 }
 

@@ -139,13 +139,11 @@ export class LeaderTasks {
     this.whileLeader((leadership) => {
       if (!leadership.ok) return answer(leadership);
       const now = this.ports.nowMs();
-      const reply = this.ports
-        .store()
-        .leases()
-        .map((lease) => ({
-          ...lease,
-          remainingMs: Math.round(this.deadlines.remainingMs(lease.lease, now)),
-        }));
+      const leases = this.ports.store().leases();
+      const reply = leases.map((lease) => ({
+        ...lease,
+        remainingMs: Math.round(this.deadlines.remainingMs(lease.lease, now)),
+      }));
       answer({ ok: true, reply });
     });
   }

@@ -51,13 +51,9 @@ export class Members {
   ) {}
 
   change(change: MemberChange, answer: Answer<MembersReply>): void {
-    if (this.pending !== undefined) {
-      return answer(refuse('change_in_progress', 'Another membership change is in progress'));
-    }
+    if (this.pending !== undefined) return answer(refusalOf('change_in_progress'));
     const status = this.ports.status();
-    if (status.role !== 'leader') {
-      return answer(refuse('not_leader', 'Replica is not the leader'));
-    }
+    if (status.role !== 'leader') return answer(refusalOf('not_leader'));
     const { expectedIndex } = change;
     if (expectedIndex !== undefined && expectedIndex !== status.configurationIndex) {
       const facts = { configurationIndex: status.configurationIndex };
@@ -82,10 +78,8 @@ export class Members {
     const { pending } = this;
     if (pending?.proposed === undefined || entry.index < pending.proposed.index) return;
     if (entry.index === pending.proposed.index && entry.term !== pending.proposed.term) {
-      return this.finish(
-        pending,
-        refuse('not_leader', 'Membership change was discarded by a new leader'),
-      );
+      const message = 'Membership change was discarded by a new leader';
+      return this.finish(pending, refuse('not_leader', message));
     }
     // The configuration is joint: the entry that leaves it follows.
     const { configuration } = this.ports.status();

@@ -9,11 +9,8 @@ export type Origin = 'fresh' | 'begun';
 /** How long to wait for all voters before a majority of fresh ones may start without the others. */
 export const originTimeoutMs = 2_000;
 
-export function originOf({
-  term,
-  lastIndex,
-  isRecovering,
-}: Pick<RaftStatus, 'term' | 'lastIndex' | 'isRecovering'>): Origin {
+export function originOf(status: Pick<RaftStatus, 'term' | 'lastIndex' | 'isRecovering'>): Origin {
+  const { term, lastIndex, isRecovering } = status;
   return term === 0 && lastIndex === 0 && !isRecovering ? 'fresh' : 'begun';
 }
 
@@ -30,12 +27,8 @@ export interface OriginsHeard {
  * `begin`: start as a member of a new cluster. `recover`: start as a member that has lost its data. `wait`: for more
  * reports. Invariant: no replica begins after hearing that the cluster already exists.
  */
-export function startAfter({
-  id,
-  voters,
-  heard,
-  waitedMs,
-}: OriginsHeard): 'begin' | 'recover' | 'wait' {
+export function startAfter(origins: OriginsHeard): 'begin' | 'recover' | 'wait' {
+  const { id, voters, heard, waitedMs } = origins;
   if ([...heard.values()].includes('begun')) return 'recover';
   const all = new Set([id, ...voters]);
   const fresh = [...all].filter((voter) => voter === id || heard.has(voter)).length;

@@ -169,10 +169,8 @@ export class Proposals {
       const waiting = this.takeWaiting(this.nextBatchSize());
       const at = this.ports.wallMs();
       const command = { at, requests: waiting.map(({ request }) => request) };
-      const data = encodeCommandOf(
-        at,
-        waiting.map(({ text }) => text),
-      );
+      const texts = waiting.map(({ text }) => text);
+      const data = encodeCommandOf(at, texts);
       const id = (this.nextId += 1);
       this.byId.set(id, { command, waiting, index: 0, term: 0 });
       proposals.push({ id, data });

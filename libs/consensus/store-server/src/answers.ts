@@ -16,12 +16,9 @@ export function answerOf<Reply>(ask: (answer: Answer<Reply>) => void): Promise<R
 /** Reads inside the callback, so that the state can't change between its confirmation and the read. */
 export function readAt(
   core: ReplicaCore,
-  {
-    consistency = 'linearizable',
-    maxStalenessMs,
-    ...request
-  }: ParsedRequestOf<typeof rangeContract>,
+  asked: ParsedRequestOf<typeof rangeContract>,
 ): Promise<RangeReply> {
+  const { consistency = 'linearizable', maxStalenessMs, ...request } = asked;
   return answerOf((answer) =>
     core.read(consistency, { maxStalenessMs }, (confirmed) => {
       answer(confirmed.ok ? core.store.range(request) : confirmed);

@@ -245,11 +245,8 @@ export class Watches {
     const parts = partsOf(entry.events, this.limits.charactersPerMessage);
     for (const [at, { events, ...rest }] of parts.entries()) {
       const through = at === parts.length - 1 ? entry.revision : entry.revision - 1;
-      yield tell(watch, nowMs, through, {
-        revisions: [{ ...entry, events }],
-        part: at + 1,
-        ...rest,
-      });
+      const revisions = [{ ...entry, events }];
+      yield tell(watch, nowMs, through, { revisions, part: at + 1, ...rest });
     }
   }
 }

@@ -167,10 +167,8 @@ export class ClusterTests {
       if (!view.state.network(network) || view.state.endpointsOf(network).size > 0) return;
       try {
         // With force, a host that is down does not keep the network.
-        const { revision } = await messenger.request(deleteNetworkContract, {
-          network,
-          force: true,
-        });
+        const request = { network, force: true };
+        const { revision } = await messenger.request(deleteNetworkContract, request);
         await view.reached(revision, sweepAfterMs);
         return;
       } catch (thrown) {

@@ -25,19 +25,16 @@ export class TestAgents {
 
   async open(members: readonly Member[]): Promise<void> {
     const { test } = this;
-    const opening = [...Map.groupBy(members, ({ host }) => host.id)].map(
-      async ([instance, own]) => {
-        const request = { test, sandboxes: own.map(({ name }) => name) };
-        try {
-          this.opened.set(
-            instance,
-            await this.messenger.request(openTestContract, request, { instance }),
-          );
-        } catch (thrown) {
-          this.#lose(instance, thrown);
-        }
-      },
-    );
+    const byHost = Map.groupBy(members, ({ host }) => host.id);
+    const opening = [...byHost].map(async ([instance, own]) => {
+      const request = { test, sandboxes: own.map(({ name }) => name) };
+      try {
+        const reply = await this.messenger.request(openTestContract, request, { instance });
+        this.opened.set(instance, reply);
+      } catch (thrown) {
+        this.#lose(instance, thrown);
+      }
+    });
     await Promise.all(opening);
   }
 

@@ -188,10 +188,7 @@ export class TestRun {
   #confirmed(
     kind: NetworkKind,
     members: readonly Attached[],
-    {
-      behind,
-      hostFaults = [],
-    }: Pick<Programmed, 'behind'> & { hostFaults?: Programmed['hostFaults'] },
+    { behind, hostFaults = [] }: Omit<Programmed, 'faults'>,
   ): Attached[] {
     return members.filter(({ host }) => {
       const fault = hostFaults.find((each) => each.host === host.id);
@@ -313,10 +310,8 @@ export class TestRun {
         ? []
         : { host, to, probe: { kind: 'request', address: to.vtep, port } as const },
     );
-    const [results] = await Promise.all([
-      this.#agents.probe(fromNeighbors),
-      this.#try('port', own),
-    ]);
+    const probing = this.#agents.probe(fromNeighbors);
+    const [results] = await Promise.all([probing, this.#try('port', own)]);
     for (const { to, fault } of results) {
       if (fault === undefined) continue;
       const detail = `another host does not reach the published port ${port}/tcp (${fault}): if a firewall closes unknown ports, open those that you publish; otherwise see \`skein doctor\``;

@@ -53,21 +53,13 @@ export class DeviceCatalog {
     const network = await view.findNetwork(request.network, context.deadline);
     const { entry, isNew } = await this.#mutex.pass(() => this.#commit(network, request, context));
     const waitMs = waitOf(request, context);
-    const { faults: _, ...programmed } = await attachments.waitForHosts(
-      network.id,
-      [entry],
-      waitMs,
-    );
+    const waiting = attachments.waitForHosts(network.id, [entry], waitMs);
+    const { faults: _, ...programmed } = await waiting;
     const [device] = (await views.viewsOf([entry])) as [DeviceView];
     const hasFollowed = (this.options.feeds.feed(entry.host)?.acked ?? 0) >= entry.revision;
     if (isNew && hasFollowed && device.state === 'failed') await this.#undo(entry, context);
-    return {
-      device,
-      settings: settingsOf(state, network, entry),
-      isNew,
-      revision: entry.revision,
-      ...programmed,
-    };
+    const settings = settingsOf(state, network, entry);
+    return { device, settings, isNew, revision: entry.revision, ...programmed };
   }
 
   async remove(

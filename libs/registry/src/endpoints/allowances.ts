@@ -147,11 +147,8 @@ export class Allowances {
       ({ revision } = await send(network.id, { ...command, ifRevision: before }, context));
     }
     const endpoint = { ...record, revision };
-    const programmed = await attachments.waitForHosts(
-      network.id,
-      [endpoint],
-      waitOf(wait, context),
-    );
+    const waitMs = waitOf(wait, context);
+    const programmed = await attachments.waitForHosts(network.id, [endpoint], waitMs);
     const isClosed = !programmed.behind.includes(known.host) && programmed.faults.length === 0;
     if (isClosed) {
       // If this fails, former addresses stay held until the request is repeated or the endpoint is detached.

@@ -304,11 +304,10 @@ export class Attachments {
   ): Promise<boolean> {
     const record = keys.idempotency(key);
     const refusal = { request, error: SkeinError.from(reason).toBody() };
+    const value = JSON.stringify({ ...refusedRecord, refusal });
     const marking = this.options.store.txn({
       compare: [unchanged(record, refusedAt)],
-      success: [
-        { type: 'put', key: record, value: JSON.stringify({ ...refusedRecord, refusal }), lease },
-      ],
+      success: [{ type: 'put', key: record, value, lease }],
       failure: [],
     });
     const { succeeded, revision } = await marking.catch((thrown: unknown) => {

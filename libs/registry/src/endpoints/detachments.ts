@@ -72,15 +72,9 @@ export class Detachments {
     const wait = { timeoutMs: releaseWithinMs, context };
     const released = detachment && release.releaseWhenUnplugged(detachment, revision, wait);
     // The release waits only for the endpoint's own host.
+    const concerned = (): string[] => (own === undefined ? hosts : [...hosts, own]);
     const [{ faults: _, ...programmed }] = await Promise.all([
-      within(context, 'push', () =>
-        feeds.programmed(
-          network.id,
-          () => [...hosts, ...(own === undefined ? [] : [own])],
-          revision,
-          leftMs,
-        ),
-      ),
+      within(context, 'push', () => feeds.programmed(network.id, concerned, revision, leftMs)),
       atMost(time, leftMs + answerMs / 2, released ?? Promise.resolve()),
     ]);
     return { revision, ...programmed };
@@ -114,10 +108,8 @@ export class Detachments {
 /** For a reference that this replica's view does not contain. It may be an id or a name, and the actor may know it. */
 function possibleReferences(reference: string): { endpointIds: string[]; name?: string } {
   const { data: name } = endpointNameSchema.safeParse(reference.toLowerCase());
-  return {
-    endpointIds: idSchema.safeParse(reference).success ? [reference] : [],
-    ...(name === undefined ? {} : { name }),
-  };
+  const endpointIds = idSchema.safeParse(reference).success ? [reference] : [];
+  return name === undefined ? { endpointIds } : { endpointIds, name };
 }
 
 function notFound(network: NetworkEntry, reference: string): SkeinError {

@@ -54,17 +54,8 @@ export class OwnEndpoints {
 
   async attach(request: Attach, context: RequestContext): Promise<OwnAttached> {
     const { view, attachments } = this.options;
-    const {
-      host: hostId,
-      endpointId,
-      engine,
-      container,
-      waitMs: _,
-      network: reference,
-      ranges,
-      preferredAddresses: __,
-      ...spec
-    } = request;
+    const { host: hostId, endpointId, engine, container, ranges, ...rest } = request;
+    const { network: reference, waitMs: _, preferredAddresses: __, ...spec } = rest;
     const { deadline } = context;
     const network = await view.findNetwork(reference, deadline);
     const host = view.state.host(hostId) ?? (await view.findHost(hostId, deadline));
@@ -77,13 +68,8 @@ export class OwnEndpoints {
       return { ...programmed, endpoint };
     };
     if (known !== undefined) return settled(known);
-    const plan: Planned = {
-      ...planned({ host: hostId, ...spec }, host, endpointId, 0),
-      engine,
-      container,
-      ranges,
-      isOwn: true,
-    };
+    const basic = planned({ host: hostId, ...spec }, host, endpointId, 0);
+    const plan: Planned = { ...basic, engine, container, ranges, isOwn: true };
     const repeats = new Repeats(context);
     try {
       const attach = (wanted: Planned) => attachments.attach(network, [wanted], repeats.context);
@@ -113,12 +99,9 @@ export class OwnEndpoints {
     const described = await this.#describe(request, context);
     const { endpoint } = described;
     const { waitMs = 0 } = request;
+    const { attachments } = this.options;
     if (waitMs > 0)
-      await this.options.attachments.waitForHosts(
-        endpoint.networkId,
-        [endpoint],
-        waitOf({ waitMs }, context),
-      );
+      await attachments.waitForHosts(endpoint.networkId, [endpoint], waitOf({ waitMs }, context));
     return described;
   }
 
@@ -208,13 +191,11 @@ function preferredOf(
   const fits = (text: string): boolean => {
     const read = parseAddress(text);
     if (!read.ok || taken.some((each) => each.startsWith(`${text}/`))) return false;
-    return ranges
-      .map((range) => parseCidr(range))
-      .every(
-        (range) =>
-          range.ok &&
-          (range.value.family !== read.value.family || contains(range.value, read.value)),
-      );
+    return ranges.every((given) => {
+      const range = parseCidr(given);
+      if (!range.ok) return false;
+      return range.value.family !== read.value.family || contains(range.value, read.value);
+    });
   };
   return addresses === undefined && preferredAddresses.every(fits) ? preferredAddresses : undefined;
 }

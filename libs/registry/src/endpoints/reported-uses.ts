@@ -124,14 +124,14 @@ export class ReportedUses {
 
   /** Two containers of a host may have exchanged their addresses, and so their MACs and names. */
   async #stopEnded({ report, network, host, context }: Attempt): Promise<void> {
-    const { view, send } = this.options;
+    const { view, send, time } = this.options;
     const keep = report.ended
       .flatMap((id) => view.state.endpointsOf(network.id).get(id) ?? [])
       .filter((endpoint) => endpoint.host === host.id)
       .map(keptRecord);
     if (keep.length === 0 || !isResumable(network)) return;
     const wanted = { endpointIds: keep.map(({ id }) => id), keep, isSilent: false };
-    const command = { kind: 'detach', ...wanted, cause: this.#cause(context) } as const;
+    const command = { kind: 'detach', ...wanted, cause: causeOf(context, time) } as const;
     const { revision } = await send(network.id, command, context);
     await view.demandReached(revision, context.deadline);
   }
@@ -151,7 +151,7 @@ export class ReportedUses {
       labels: {},
       addresses: stored?.addresses ?? report.addresses,
       mac,
-      created: this.#cause(context),
+      created: causeOf(context, this.options.time),
       revision: 0,
     };
     const isSpare = report.keptAs === 'spare';
@@ -194,14 +194,10 @@ export class ReportedUses {
       isKept,
       ifRevision: stored?.revision ?? 0,
       conditions: [unchanged(host), { key: keys.network(network.id), revision: network.revision }],
-      cause: this.#cause(context),
+      cause: causeOf(context, this.options.time),
     };
     const { revision } = await send(network.id, command, context);
     await view.demandReached(revision, context.deadline);
-  }
-
-  #cause(context: RequestContext): EndpointRecord['created'] {
-    return causeOf(context, this.options.time);
   }
 }
 

@@ -73,11 +73,10 @@ function verdictOf(
     const detail = `${to} has accepted the connection, but later packets got no answer`;
     return { outcome: 'no-answer', detail: `${detail}; ${fastPathRemedy}` };
   }
-  if (error === undefined)
-    return {
-      outcome: 'connected',
-      detail: `Connected to ${to} in ${elapsedMs} ms. ${whereabouts}`,
-    };
+  if (error === undefined) {
+    const detail = `Connected to ${to} in ${elapsedMs} ms. ${whereabouts}`;
+    return { outcome: 'connected', detail };
+  }
   const dropping =
     path.find(({ rule }) => rule?.isReply === false) ?? path.find(({ rule }) => rule);
   // A rule may also drop the reset of a closed port, which is then not the first cause.
@@ -107,12 +106,10 @@ function closedPort(place: HostPlace): Verdict | undefined {
     state === 'delivered'
       ? placeText(place)
       : `the container ${address} on the bridge ${device} of host ${place.host}`;
-  if (listeners.length === 0)
-    return {
-      outcome: 'nothing-listens',
-      listeners,
-      detail: `Nothing listens on port ${port} in ${where}`,
-    };
+  if (listeners.length === 0) {
+    const detail = `Nothing listens on port ${port} in ${where}`;
+    return { outcome: 'nothing-listens', listeners, detail };
+  }
   const detail = `In ${where}, the server on port ${port} listens only on ${listeners.join(', ')}, but the request came to ${address}. Let it listen on ${anyAddress}`;
   return { outcome: 'listens-elsewhere', listeners, detail };
 }

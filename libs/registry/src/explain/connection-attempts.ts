@@ -211,18 +211,10 @@ export class ConnectionAttempts {
     });
   }
 
-  async #record({ source, to, port, context }: Question, { by, client }: Request): Promise<void> {
+  async #record(question: Question, { by, client }: Request): Promise<void> {
+    const { source, to: target, port, context } = question;
     const { id: endpointId, networkId, name, host } = source;
-    const record: AttemptRecord = {
-      networkId,
-      endpointId,
-      name,
-      host,
-      target: to,
-      port,
-      by,
-      client,
-    };
+    const record: AttemptRecord = { networkId, endpointId, name, host, target, port, by, client };
     await commitEvent(this.options, keys.lastAttempt, record, context);
   }
 }

@@ -31,12 +31,8 @@ function deviceStep({ name, host, port, state, lastHandshakeAt }: DeviceView): S
 }
 
 export function onlyInside({ name }: NetworkEntry, target: string): Step {
-  return step(
-    'route',
-    false,
-    `A device reaches only network ${name}, and ${target} is outside`,
-    {},
-  );
+  const detail = `A device reaches only network ${name}, and ${target} is outside`;
+  return step('route', false, detail, {});
 }
 
 /** Returns what a name leads to, if it is that of a record. Otherwise returns the name itself. */

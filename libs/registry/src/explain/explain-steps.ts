@@ -200,12 +200,8 @@ function rowStep(network: NetworkEntry, at: End, target: End): Step {
     const found = wrong.mac === null ? 'no neighbor entry' : `a neighbor entry with ${wrong.mac}`;
     return step('rows', false, `Host ${host} has ${found} for ${wrong.address}`, facts);
   }
-  return step(
-    'rows',
-    true,
-    `Host ${host} has the forwarding and neighbor entries for ${name}`,
-    facts,
-  );
+  const detail = `Host ${host} has the forwarding and neighbor entries for ${name}`;
+  return step('rows', true, detail, facts);
 }
 
 /** The keys of all rows that the steps between these endpoints read. */

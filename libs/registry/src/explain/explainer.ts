@@ -40,7 +40,7 @@ import type { ServiceCatalog } from '../services/service-catalog';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { backendsOf } from './attempt-targets';
 import { entrySteps, rowKeysOf, stepsOf, verdictOf } from './explain-steps';
-import { askedPort, publishedAt, targetPorts, type AskedPort } from './policy-step';
+import { askedPort, publishedAt, targetPorts } from './policy-step';
 import {
   adviceFor,
   balancerStep,
@@ -100,7 +100,8 @@ export class Explainer {
   }
 
   async #steps(network: NetworkEntry, request: Request, context: RequestContext): Promise<Step[]> {
-    const question = { network, port: portOf(request), context };
+    const port = request.port === undefined ? undefined : askedPort(request.port);
+    const question = { network, port, context };
     const client = outsideAddress(network, request.from);
     if (client !== undefined) return this.#fromOutside(question, client, request);
     const sideAt = (field: 'from' | 'to') => this.#side(network.id, field, request, context);
@@ -229,13 +230,10 @@ export class Explainer {
     const backends = await Promise.all(
       endpoints.map((endpoint) => this.#end(endpoint, rowKeysOf([endpoint]), context)),
     );
+    const subnets = network.subnets.map((subnet) => subnet.cidr);
     return [
       serviceStep(service),
-      ...portSteps(
-        service,
-        client,
-        network.subnets.map((subnet) => subnet.cidr),
-      ),
+      ...portSteps(service, client, subnets),
       ...entries.flatMap(({ steps }) => steps),
       ...entries.flatMap(({ end }) => backends.flatMap((each) => entrySteps(network, end, each))),
       ...ports.flatMap((port) =>
@@ -379,21 +377,11 @@ export class Explainer {
     context: RequestContext,
   ): Promise<End['status']> {
     const timeoutMs = Math.min(agentTimeoutMs, context.deadline.remainingMs() / 2);
-    const { requestId } = context;
-    try {
-      return await this.options.messenger.request(
-        agentStatusContract,
-        { network, rows: true, keys: rowKeys },
-        { instance, timeoutMs, requestId },
-      );
-    } catch (thrown) {
-      return { unreachable: SkeinError.from(thrown).message };
-    }
+    const options = { instance, timeoutMs, requestId: context.requestId };
+    return this.options.messenger
+      .request(agentStatusContract, { network, rows: true, keys: rowKeys }, options)
+      .catch((thrown: unknown) => ({ unreachable: SkeinError.from(thrown).message }));
   }
-}
-
-function portOf({ port }: Request): AskedPort | undefined {
-  return port === undefined ? undefined : askedPort(port);
 }
 
 function isNameServer({ subnets }: NetworkEntry, text: string): boolean {

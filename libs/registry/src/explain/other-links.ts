@@ -110,10 +110,8 @@ export class OtherLinks {
   async between(question: Question, from: Containers, to: Containers): Promise<Step[]> {
     const steps = this.rules(question, from.party, to.party);
     if (areOk(steps)) return steps;
-    const inspections = await this.waysOut.inspect(
-      [...from.endpoints, ...to.endpoints],
-      question.context,
-    );
+    const ends = [...from.endpoints, ...to.endpoints];
+    const inspections = await this.waysOut.inspect(ends, question.context);
     const sources = this.#siblingsOf(from.endpoints, inspections);
     const targets = this.#siblingsOf(to.endpoints, inspections);
     for (const networkId of new Set(sources.map((source) => source.networkId))) {
@@ -150,21 +148,16 @@ export class OtherLinks {
     }
     const inspections = await this.waysOut.inspect([endpoint], context);
     const links = inspections.get(endpoint.id)?.links;
-    const carrier = this.#carrierAmong(
-      [endpoint, ...this.#siblingsOf([endpoint], inspections)],
-      links,
-    );
+    const siblings = this.#siblingsOf([endpoint], inspections);
+    const carrier = this.#carrierAmong([endpoint, ...siblings], links);
     const carrying = this.view.state.network(carrier?.networkId ?? '');
     if (carrier !== undefined && carrying !== undefined) {
       const port = { protocol: mapped.protocol, port: mapped.targetPort };
+      const inside = { network: carrying, port, context };
       return [
         step('port', true, `${published}, through network ${carrying.name}`, facts),
         ...(carrier.hostPorts ? [uplinkStep(carrying, false)] : []),
-        ...this.rules(
-          { network: carrying, port, context },
-          { outside: client },
-          { endpoints: [carrier] },
-        ),
+        ...this.rules(inside, { outside: client }, { endpoints: [carrier] }),
       ];
     }
     if (links === undefined)
@@ -206,21 +199,13 @@ export class OtherLinks {
         ? []
         : [step('name', true, `${name} resolves to ${address}${remark}`, { name, address })];
     if (through !== undefined && network !== undefined) {
-      const detour = step(
-        'route',
-        true,
-        `${who} reaches ${address} through network ${network.name}`,
-        facts,
-      );
+      const detour = `${who} reaches ${address} through network ${network.name}`;
+      const to = { outside: address, domain, domains };
       return [
         ...resolved,
-        ...(through === endpoint ? [] : [detour]),
+        ...(through === endpoint ? [] : [step('route', true, detour, facts)]),
         ...(hasRouteTo(network, address) ? [] : [uplinkStep(network, false)]),
-        ...this.rules(
-          { ...question, network },
-          { endpoints: [through] },
-          { outside: address, domain, domains },
-        ),
+        ...this.rules({ ...question, network }, { endpoints: [through] }, to),
         ...(hasRouteTo(network, address) ? [] : egressSteps(state, through, address, egress)),
       ];
     }
@@ -285,13 +270,8 @@ function hasRouteTo({ routes = {} }: NetworkEntry, text: string): boolean {
 
 /** A refusal by this network is no verdict if the connection may take another link. */
 function inDoubt(steps: readonly Step[]): Step[] {
-  return steps.map((each) =>
-    each.ok
-      ? each
-      : unknownStep(
-          each.step,
-          `This holds only if the connection takes this network. ${each.detail}`,
-          each.facts,
-        ),
-  );
+  return steps.map((each) => {
+    const detail = `This holds only if the connection takes this network. ${each.detail}`;
+    return each.ok ? each : unknownStep(each.step, detail, each.facts);
+  });
 }

@@ -121,10 +121,6 @@ export function balancerStep({ hostId: host, status, digest }: HostEnd, wanted: 
       : extra.length > 0
         ? `also uses ${listed(extra, maxNamed)}`
         : `leaves out ${listed(missing, maxNamed)}`;
-  return step(
-    'balancer',
-    false,
-    `Host ${host} should balance ${text}, but its kernel ${fault}`,
-    facts,
-  );
+  const detail = `Host ${host} should balance ${text}, but its kernel ${fault}`;
+  return step('balancer', false, detail, facts);
 }

@@ -36,25 +36,16 @@ export function probeStep(network: NetworkEntry, at: HostEnd, target: HostEnd): 
     ({ networkId, host }) => networkId === network.id && host === target.hostId,
   );
   if (way === undefined || way.state === null) {
-    return step(
-      'probe',
-      true,
-      `Host ${from} has not tested the path to ${to} often enough yet${way ? pathText(way) : ''}`,
-      {
-        ...facts,
-        state: null,
-      },
-    );
+    const detail = `Host ${from} has not tested the path to ${to} often enough yet${way ? pathText(way) : ''}`;
+    return step('probe', true, detail, { ...facts, state: null });
   }
   const { networkId: _network, host: _host, ...found } = way;
   const isOk = way.state === 'ok';
   const remedy = isOk
     ? ''
     : `; ${pathRemedy({ state: way.state, mtu: way.carriesMtu, network: network.name, path: way.path })}`;
-  return step('probe', isOk, describe(way, from, to) + pathText(way) + remedy, {
-    ...facts,
-    ...found,
-  });
+  const detail = describe(way, from, to) + pathText(way) + remedy;
+  return step('probe', isOk, detail, { ...facts, ...found });
 }
 
 const nameOf = ({ hostId, host }: HostEnd): string => host?.name ?? hostId;

@@ -223,11 +223,8 @@ export class HostFeed {
     if (!this.options.pacer.admits(this.#pushAgain)) return;
     const request = this.#request();
     this.options.pacer.count(request);
-    this.#sent = {
-      request,
-      touched: this.#pending,
-      since: this.#pendingSince ?? request.revision,
-    };
+    const since = this.#pendingSince ?? request.revision;
+    this.#sent = { request, touched: this.#pending, since };
     this.#pending = nothingTouched();
     this.#pendingSince = undefined;
     this.#rememberDigest(request);

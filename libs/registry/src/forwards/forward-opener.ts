@@ -43,12 +43,8 @@ export class ForwardOpener {
       if (connected === undefined) continue;
       // Invariant: a client learns of a connection only after it is in the history.
       if (request.dryRun !== true) await this.#record(endpoint, request, context);
-      return {
-        id: request.forward,
-        host: endpoint.host,
-        endpoint: shownNameOf(endpoint),
-        ...connected,
-      };
+      const name = shownNameOf(endpoint);
+      return { id: request.forward, host: endpoint.host, endpoint: name, ...connected };
     }
     throw failure;
   }

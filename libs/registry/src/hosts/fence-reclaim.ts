@@ -77,9 +77,7 @@ export class FenceReclaim {
   async #reclaim(host: HostEntry): Promise<boolean> {
     const { view, release, isActive, logger } = this.options;
     const isAffected = ({ networkId }: { networkId: string }): boolean => this.isFenced(networkId);
-    const hasFenced = [...view.state.networksOf(host.id)].some((networkId) =>
-      isAffected({ networkId }),
-    );
+    const hasFenced = [...view.state.networksOf(host.id)].some((id) => this.isFenced(id));
     if (!isActive() || !hasFenced) return false;
     const endpoints = await release.release(host, isAffected);
     if (endpoints === null) return false;

@@ -39,19 +39,8 @@ export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const all = Object.entries(endpoint.labels);
   const labels = Object.fromEntries(all.filter(([key]) => keptLabels.includes(key)));
   const names = { name, aliases, service, shared };
-  return {
-    id,
-    networkId,
-    host,
-    ...names,
-    addresses,
-    ...allowed,
-    mac,
-    container,
-    labels,
-    use,
-    created,
-  };
+  const identity = { id, networkId, host, ...names };
+  return { ...identity, addresses, ...allowed, mac, container, labels, use, created };
 }
 
 interface Releasing {

@@ -5,11 +5,8 @@ import { crossesInternet, type HostOptions } from '@skein/share';
 import { parseValue, type Store } from '@skein/store-client';
 
 /** A host behind NAT is in a site of its own in any case. */
-export function isOnInternet({
-  vtep,
-  publicAddress,
-}: Pick<HostRecord, 'vtep' | 'publicAddress'>): boolean {
-  return publicAddress === undefined && crossesInternet(vtep);
+export function isOnInternet(host: Pick<HostRecord, 'vtep' | 'publicAddress'>): boolean {
+  return host.publicAddress === undefined && crossesInternet(host.vtep);
 }
 
 export async function isEncryptionRefused(store: Store): Promise<boolean> {

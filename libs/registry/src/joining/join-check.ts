@@ -16,14 +16,11 @@ const maxPeers = 3;
 const maxOverlaps = 20;
 
 export async function checkNewHost(
-  {
-    registry,
-    view,
-    isEncryptionRefused,
-  }: Pick<Domain, 'registry' | 'view' | 'isEncryptionRefused'>,
+  domain: Pick<Domain, 'registry' | 'view' | 'isEncryptionRefused'>,
   { host, vtep, bootId = '', routes = [] }: ParsedRequestOf<typeof checkJoinContract>,
   context: RequestContext,
 ): Promise<ReplyOf<typeof checkJoinContract>> {
+  const { registry, view, isEncryptionRefused } = domain;
   await registry.demandWelcome({ id: host, name: host, vtep, bootId }, context);
   const up = view.state.hosts().filter(({ id, state }) => state === 'up' && id !== host);
   const lacking = up.filter((other) => !featuresOf(other).includes('encryption'));

@@ -75,13 +75,7 @@ export function joinTokenView(
   { digest: _, isRevoked, ...record }: JoinTokenRecord,
   now: number,
 ): JoinTokenView {
-  const ended =
-    isRevoked === true
-      ? ('revoked' as const)
-      : record.usesLeft < 1
-        ? ('used_up' as const)
-        : now >= record.expiresAt
-          ? ('expired' as const)
-          : undefined;
-  return { ...record, state: ended ?? 'usable' };
+  if (isRevoked === true) return { ...record, state: 'revoked' };
+  if (record.usesLeft < 1) return { ...record, state: 'used_up' };
+  return { ...record, state: now >= record.expiresAt ? 'expired' : 'usable' };
 }

@@ -67,12 +67,9 @@ export class NetworkUpdates {
     const { revision } = network;
     const isOfPolicy = (request.change.policy ?? request.change.confined) !== undefined;
     const hosts = () => view.state.hostsOf(network.id).ids();
-    const { faults: _, ...programmed } = await (isOfPolicy ? enforcement : feeds).programmed(
-      network.id,
-      hosts,
-      revision,
-      waitOf({ waitMs }, context),
-    );
+    const waiter = isOfPolicy ? enforcement : feeds;
+    const waiting = waiter.programmed(network.id, hosts, revision, waitOf({ waitMs }, context));
+    const { faults: _, ...programmed } = await waiting;
     const updated = { ...programmed, network };
     const behind = withDownHosts(view, programmed.behind, hosts());
     // The containers of a host that is down may still run, without the new protection.
@@ -144,13 +141,8 @@ export class NetworkUpdates {
 
   /** The fence stays pending if the network was changed meanwhile. */
   async #confirmFence(pending: NetworkEntry, context: RequestContext): Promise<NetworkEntry> {
-    const ifRevisions = [pending.revision];
-    const request = {
-      network: pending.id,
-      change: {},
-      ifRevisions,
-      isFenceProgrammed: true as const,
-    };
+    const unchanged = { network: pending.id, change: {}, ifRevisions: [pending.revision] };
+    const request = { ...unchanged, isFenceProgrammed: true as const };
     const made = await this.options.messenger
       .request(changeNetworkContract, request, { context })
       .catch(undefinedIf('precondition_failed'));

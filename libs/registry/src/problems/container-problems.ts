@@ -11,7 +11,6 @@ import {
   ignoredOptionWarnings,
   localPortsLabel,
   projectOf,
-  formatPort,
   runtimePortsLabel,
   runtimePortsOf,
   type PublishedPort,
@@ -102,11 +101,7 @@ function closedPortProblems(
       .filter((mapped) => !mayEnterElsewhere(state, endpoint, mapped))
       .map((mapped) => {
         const from = local.includes(mapped.port) ? 'host' : 'outside';
-        const values = {
-          ...rules.remedyValues(endpoint, mapped),
-          from,
-          published: formatPort(mapped),
-        };
+        const values = rules.problemValues(endpoint, mapped, from);
         return raise('port_without_rule', subjectOf(network.name, endpoint), values);
       });
   });

@@ -102,10 +102,8 @@ export class HostProblems {
       if (host === undefined) return [];
       const { port = defaultTunnelPort } = host.tunnel ?? {};
       const names = listed(silent.map((other) => view.state.host(other)?.name ?? other));
-      return raise('public_in_clear', ofHost(host), {
-        names,
-        ports: `${port}/udp ${port + 1}/udp`,
-      });
+      const ports = `${port}/udp ${port + 1}/udp`;
+      return raise('public_in_clear', ofHost(host), { names, ports });
     });
   }
 

@@ -1,6 +1,6 @@
 // Tells which clients from outside the rules of a network allow at a container's port.
 
-import { prefixesOf, RuleIndex, type Peer, type SharedPort } from '@skein/share';
+import { formatPort, prefixesOf, RuleIndex, type Peer, type SharedPort } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
 
 type Target = Pick<SharedPort, 'protocol' | 'targetPort'>;
@@ -28,11 +28,14 @@ export class OutsideRules {
     return this.#allow(clients, endpoint, target);
   }
 
-  /** Returns the words of the rule that would allow everybody. */
-  remedyValues({ service, name, shared }: EndpointEntry, { protocol, targetPort }: Target) {
+  /** Returns the values of the problem: the port, and the words of the rule that would open it. */
+  problemValues({ service, name, shared }: EndpointEntry, port: SharedPort, from: string) {
+    const { protocol, targetPort } = port;
     return {
       name: service ?? `name=${shared?.name ?? name}`,
       port: protocol === 'tcp' ? targetPort : `${targetPort}/${protocol}`,
+      from,
+      published: formatPort(port),
     };
   }
 

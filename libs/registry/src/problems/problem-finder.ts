@@ -188,9 +188,8 @@ export class ProblemFinder {
       const usage = await this.sources.messenger.request(usageContract, request, { timeoutMs });
       return poolProblems(name, usage.subnets);
     } catch (thrown) {
-      return SkeinError.from(thrown).code === 'network_not_found'
-        ? []
-        : [unanswered('ipam', thrown)];
+      const isGone = SkeinError.from(thrown).code === 'network_not_found';
+      return isGone ? [] : [unanswered('ipam', thrown)];
     }
   }
 

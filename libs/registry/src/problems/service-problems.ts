@@ -115,12 +115,9 @@ function portProblems(
   if (network.policy !== 'deny' || endpoint === undefined) return problems;
   const rules = new OutsideRules(state, network);
   for (const port of ports.filter((published) => !rules.allowSomebody(endpoint, published))) {
-    const values = {
-      ...rules.remedyValues(endpoint, port),
-      from: 'outside',
-      published: formatPort(port),
-    };
-    problems.push(raise('port_without_rule', subject, values));
+    problems.push(
+      raise('port_without_rule', subject, rules.problemValues(endpoint, port, 'outside')),
+    );
   }
   return problems;
 }

@@ -29,11 +29,8 @@ function alarmProblem(
   }
   if (alarm === 'corrupt') {
     const flag = replica === undefined ? '' : ` --replica ${replica}`;
-    return raise('store_alarm.corrupt', ofCluster, {
-      alarm,
-      replica: replica ?? 'a replica',
-      flag,
-    });
+    const values = { alarm, replica: replica ?? 'a replica', flag };
+    return raise('store_alarm.corrupt', ofCluster, values);
   }
   const doubled = Math.ceil((2 * Math.max(bytes, quotaBytes)) / mebibyte);
   // Somebody may have removed the quota already.

@@ -66,12 +66,8 @@ function mtuProblem(network: Network, hosts: readonly Host[]): RaisedProblem | u
   // A sender's kernel reports a frame that its own underlay can't carry. A frame that is too large
   // for another host is dropped silently by a switch.
   const isLost = least < most;
-  const values = {
-    mtu,
-    underlay,
-    least,
-    effect: isLost ? 'are lost' : 'must be sent again in parts',
-  };
+  const effect = isLost ? 'are lost' : 'must be sent again in parts';
+  const values = { mtu, underlay, least, effect };
   return raise('mtu_too_high', subject, values, { severity: isLost ? 'broken' : 'warning' });
 }
 

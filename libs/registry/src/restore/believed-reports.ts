@@ -45,20 +45,8 @@ export function believedReports(
       if (ofDevice?.device !== undefined) {
         const { labels, device, created } = ofDevice;
         const { addresses, mac } = endpoint;
-        return [
-          {
-            id,
-            networkId,
-            host: hostId,
-            name: ofDevice.name,
-            aliases: [],
-            addresses,
-            mac,
-            labels,
-            device,
-            created,
-          },
-        ];
+        const identity = { id, networkId, host: hostId, name: ofDevice.name, aliases: [] };
+        return [{ ...identity, addresses, mac, labels, device, created }];
       }
       if (state.network(networkId)?.allowsAddressLabels === true) return [endpoint];
       const allowedAddresses = claimed.filter((each) => known?.allowedAddresses?.includes(each));

@@ -131,11 +131,8 @@ export class RestoreMerge {
     const reports = await this.#believedReports();
     const stored = view.state.services().flatMap(({ record }) => record ?? []);
     const { trimmed, moved } = planServices(stored, reports);
-    const { ended, missing, narrowed, widened } = planMerge(
-      [...view.state.endpoints()],
-      reports,
-      moved,
-    );
+    const endpoints = [...view.state.endpoints()];
+    const { ended, missing, narrowed, widened } = planMerge(endpoints, reports, moved);
     // First, because running containers may have their addresses and names.
     for (const [networkId, batch] of batchesOf(ended, batchSize)) {
       const endpointIds = batch.map(({ id }) => id);

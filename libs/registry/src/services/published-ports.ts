@@ -55,12 +55,8 @@ export class PublishedPorts {
       .flatMap((text) => parsePorts(text))
       .map((port) => ({ ...port, ...selector }));
     return this.#change(request, context, (network, known) => {
-      const changes = planPorts(
-        this.options.view.state,
-        network,
-        name,
-        withPublished(known, added),
-      );
+      const { state } = this.options.view;
+      const changes = planPorts(state, network, name, withPublished(known, added));
       const chosen = this.#chosenHosts(network, added);
       const lacked = chosen.map((host) => lackedForPorts(host, network)[0]);
       const [feature] = lacked;
@@ -139,14 +135,11 @@ export class PublishedPorts {
   }
 
   async #change(
-    {
-      network: reference,
-      service: name,
-      waitMs,
-    }: Omit<ParsedRequestOf<typeof unpublishPortsContract>, 'ports'>,
+    request: Omit<ParsedRequestOf<typeof unpublishPortsContract>, 'ports'>,
     context: RequestContext,
     plan: (network: NetworkEntry, known: readonly PublishedPort[]) => readonly PortsChange[],
   ): Promise<Changed> {
+    const { network: reference, service: name, waitMs } = request;
     const { view, handshakes, records, restore } = this.options;
     const { state } = view;
     if (view.isRestored) await restore.demandMerged(context);
@@ -166,11 +159,8 @@ export class PublishedPorts {
       return records.change(planned, context);
     });
     const hosts = () => [...earlier, ...state.hostsOf(network.id).ids(withTraffic)];
-    const programmed = await handshakes.programmed(network.id, hosts, {
-      from: state.hostsOf(network.id).ids(['ports']),
-      revision,
-      waitMs,
-    });
+    const from = state.hostsOf(network.id).ids(['ports']);
+    const programmed = await handshakes.programmed(network.id, hosts, { from, revision, waitMs });
     const publishing = this.describe(network, name) ?? { ...nothing, ports: [], labelFaults: [] };
     const hostFaults = [...publishing.hostFaults, ...(programmed.hostFaults ?? [])];
     const behind = new Set([...programmed.behind, ...hostFaults.map(({ host }) => host)]);

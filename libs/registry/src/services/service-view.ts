@@ -78,12 +78,8 @@ function backendOf(service: string, described: ServiceBackend<EndpointEntry>): B
   const backend = { endpointId, name, sharedName, host, addresses: usedAddressesOf(endpoint) };
   if (isLive(described)) return { ...backend, state: 'live', ...(reason && { reason }) };
   const hasDetail = reason === 'check_failing' && Object.hasOwn(checkFaults, service);
-  return {
-    ...backend,
-    state: 'suspended',
-    reason,
-    ...(hasDetail && { detail: checkFaults[service] }),
-  };
+  const detail = hasDetail && { detail: checkFaults[service] };
+  return { ...backend, state: 'suspended', reason, ...detail };
 }
 
 /** Returns why the service's address or options do not work as they are set. */

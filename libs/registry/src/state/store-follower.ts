@@ -93,24 +93,16 @@ export class StoreFollower {
         return await read();
       } catch (thrown) {
         this.options.logger.failed('read the state from the store', { error: String(thrown) });
-        await this.#pause();
+        const { time } = this.options;
+        // This never resolves if the follower is stopped meanwhile.
+        await new Promise<void>((resolve) => (this.#cancelRetry = time.after(retryMs, resolve)));
       }
     }
   }
 
-  /** Never resolves if the follower is stopped meanwhile. */
-  #pause(): Promise<void> {
-    return new Promise(
-      (resolve) => (this.#cancelRetry = this.options.time.after(retryMs, resolve)),
-    );
-  }
-
   async #readState(): Promise<{ revision: number; kvs: KeyValue[] }> {
-    const { revision } = await this.options.store.range({
-      key: stateRoot,
-      prefix: true,
-      countOnly: true,
-    });
+    const { store } = this.options;
+    const { revision } = await store.range({ key: stateRoot, prefix: true, countOnly: true });
     const kvs: KeyValue[][] = [];
     for (const prefix of viewedPrefixes) kvs.push(await this.#readPrefix(prefix, revision));
     return { revision, kvs: kvs.flat() };

@@ -107,16 +107,10 @@ export class HostKeys {
 
   /** Otherwise a host could get the frames of another. */
   #takeAddress(hostId: string, publicKey: string): void {
-    this.#addresses ??= new Map(
-      this.options.view.state
-        .hosts()
-        .flatMap(({ id, tunnel }) =>
-          (tunnel?.keys ?? []).map((key) => [
-            tunnelAddress(key.publicKey),
-            `${id} ${key.publicKey}`,
-          ]),
-        ),
-    );
+    const { state } = this.options.view;
+    const holdersOf = ({ id, tunnel }: HostEntry): [string, string][] =>
+      (tunnel?.keys ?? []).map((key) => [tunnelAddress(key.publicKey), `${id} ${key.publicKey}`]);
+    this.#addresses ??= new Map(state.hosts().flatMap(holdersOf));
     const [address, holder] = [tunnelAddress(publicKey), `${hostId} ${publicKey}`];
     if ((this.#addresses.get(address) ?? holder) !== holder) {
       const message = `Another key has the tunnel address ${address}: make a new key`;

@@ -31,14 +31,11 @@ export async function hostBackends(
       .map(({ id, names }) => [id, names]),
   );
   const options = { instance: host.id, requestId: context.requestId };
+  const request = { endpointIds: [...drained.keys()] };
   const { connections } =
     drained.size === 0
       ? { connections: [] }
-      : await messenger.request(
-          countConnectionsContract,
-          { endpointIds: [...drained.keys()] },
-          options,
-        );
+      : await messenger.request(countConnectionsContract, request, options);
   const withdrawn = [...drained.values()]
     .map((names, at) => ({ ...names, connections: connections[at] ?? 0 }))
     .sort((one, other) => other.connections - one.connections);
@@ -57,14 +54,10 @@ function backendsOn({ id: hostId }: HostEntry, { state }: FreshView) {
       service
         .describe()
         .backends.filter(({ endpoint }) => endpoint.host === hostId)
-        .map(({ endpoint, reason }) => ({
-          id: endpoint.id,
+        .map(({ endpoint: { id, name, shared }, reason }) => ({
+          id,
           reason,
-          names: {
-            network,
-            service: service.name,
-            endpoint: endpoint.shared?.name ?? endpoint.name,
-          },
+          names: { network, service: service.name, endpoint: shared?.name ?? name },
         })),
     );
   });

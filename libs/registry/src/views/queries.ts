@@ -49,7 +49,7 @@ export class Queries {
   hosts(page: PageRequest) {
     const all = this.#view.state.hosts();
     const { items: hosts, ...rest } = pageOf(all, ({ name }) => name, page, this.hostViewer());
-    return { hosts, ...rest, ...this.#at() };
+    return { hosts, ...rest, revision: this.#view.revision };
   }
 
   /** Returns `host` for many hosts, with what they have in common read once. */
@@ -63,7 +63,7 @@ export class Queries {
     const viewOf = (network: NetworkEntry) => this.network(network);
     const all = this.#view.state.networks();
     const { items: networks, ...rest } = pageOf(all, ({ name }) => name, page, viewOf);
-    return { networks, ...rest, ...this.#at() };
+    return { networks, ...rest, revision: this.#view.revision };
   }
 
   endpoints(networkId: string, page: PageRequest & { readonly stopped?: boolean | undefined }) {
@@ -77,7 +77,7 @@ export class Queries {
     // Kept endpoints hold no names, so several may have the same.
     const keyOf = ({ name, id }: EndpointEntry): string => (isStopped ? `${name} ${id}` : name);
     const { items: endpoints, ...rest } = pageOf(all.values(), keyOf, page, viewOf);
-    return { endpoints, ...rest, ...this.#at() };
+    return { endpoints, ...rest, revision: this.#view.revision };
   }
 
   host(
@@ -237,9 +237,5 @@ export class Queries {
     const networks = [...state.networksOf(id)].flatMap((each) => state.network(each) ?? []);
     const fencing = networks.filter(({ onHostLoss }) => onHostLoss === 'fence');
     return { epoch, bootId, lastsMs, leftMs, fences: fencing.map(({ name }) => name).sort() };
-  }
-
-  #at(): { revision: number } {
-    return { revision: this.#view.revision };
   }
 }

@@ -4,15 +4,13 @@ import { Metadata, status, type ServiceError } from '@grpc/grpc-js';
 import { SkeinError, type ErrorCode } from '@skein/contracts';
 
 export class EtcdError extends Error implements ServiceError {
-  readonly details: string;
   readonly metadata = new Metadata();
 
   constructor(
     readonly code: status,
-    text: string,
+    readonly details: string,
   ) {
-    super(text);
-    this.details = text;
+    super(details);
   }
 }
 
@@ -76,9 +74,6 @@ export function etcdErrorOf(thrown: unknown): EtcdError {
   const { code, message } = SkeinError.from(thrown);
   const known = byCode[code];
   if (known !== undefined) return known();
-  const isInput = code === 'invalid_request';
-  return new EtcdError(
-    isInput ? status.INVALID_ARGUMENT : status.UNKNOWN,
-    `etcdserver: ${message}`,
-  );
+  const grpcCode = code === 'invalid_request' ? status.INVALID_ARGUMENT : status.UNKNOWN;
+  return new EtcdError(grpcCode, `etcdserver: ${message}`);
 }

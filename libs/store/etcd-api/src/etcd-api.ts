@@ -89,13 +89,9 @@ export class EtcdApi {
     this.addLeases(new LeaseHandlers(this.store, this.headers));
     this.addClusterInfo(new ClusterInfo(this.store, ports, this.headers));
     this.serve(WatchService, { watch: this.watch });
-    this.listener = new Listener(
-      this.server.createConnectionInjector(ServerCredentials.createInsecure()),
-      jsonGateway({
-        handlers: this.handlers,
-        hasLeader: () => ports.member().leaderId !== null,
-      }),
-    );
+    const injector = this.server.createConnectionInjector(ServerCredentials.createInsecure());
+    const hasLeader = (): boolean => ports.member().leaderId !== null;
+    this.listener = new Listener(injector, jsonGateway({ handlers: this.handlers, hasLeader }));
   }
 
   /** Resolves with the port. */

@@ -118,11 +118,7 @@ async function answer(
   const found = routes[path.replace(/^\/v3(beta)?(?=\/)/, '')];
   const handler = found && handlers.get(found.method.path);
   if (found === undefined || handler === undefined || !path.startsWith('/v3')) {
-    return send(response, 404, {
-      error: 'Not Found',
-      code: status.NOT_FOUND,
-      message: 'Not Found',
-    });
+    return refuse(response, new EtcdError(status.NOT_FOUND, 'Not Found'));
   }
   if (request.method !== 'POST') throw new EtcdError(status.UNIMPLEMENTED, 'Method Not Allowed');
   const message = messageOf(found.request, await bodyOf(request));

@@ -137,10 +137,8 @@ export class KeyValues {
         const { requestRange, requestTxn } = operations[at] ?? {};
         if (result.type === 'txn') {
           const branch = result.succeeded ? requestTxn?.success : requestTxn?.failure;
-          return {
-            ...result,
-            results: await this.whole(branch ?? [], result.results, revision, read),
-          };
+          const inner = await this.whole(branch ?? [], result.results, revision, read);
+          return { ...result, results: inner };
         }
         if (result.type !== 'range' || requestRange === undefined) return result;
         if (!isCut(requestRange, result)) return result;

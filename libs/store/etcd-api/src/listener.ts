@@ -45,19 +45,14 @@ export class Listener {
         }
       });
     };
-    const server =
-      tls === undefined
-        ? createServer(accept)
-        : createTlsServer(
-            {
-              cert: tls.cert,
-              key: tls.key,
-              // gRPC clients offer only HTTP/2. Who offers both wants JSON.
-              ALPNProtocols: ['http/1.1', 'h2'],
-              ...(tls.clientCa === undefined ? {} : { ca: tls.clientCa, requestCert: true }),
-            },
-            accept,
-          );
+    const secure = tls && {
+      cert: tls.cert,
+      key: tls.key,
+      // gRPC clients offer only HTTP/2. Who offers both wants JSON.
+      ALPNProtocols: ['http/1.1', 'h2'],
+      ...(tls.clientCa === undefined ? {} : { ca: tls.clientCa, requestCert: true }),
+    };
+    const server = secure === undefined ? createServer(accept) : createTlsServer(secure, accept);
     this.server = server;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
