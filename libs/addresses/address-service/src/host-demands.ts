@@ -73,11 +73,8 @@ export async function demandOfHosts(
   };
   // Usually all hosts can follow, and the endpoints need not be read.
   if (!demands.some(({ failsOn }) => hosts.some(failsOn))) return unlessWritten([keys.hosts]);
-  const read = await readNetworkHosts(
-    store,
-    { network: { ...before, egressRoutes: after.egressRoutes }, hosts, revision },
-    options,
-  );
+  const network = { ...before, egressRoutes: after.egressRoutes };
+  const read = await readNetworkHosts(store, { network, hosts, revision }, options);
   const unmet = demands
     .map((demand) => ({ demand, obstacles: obstaclesTo(demand, hosts, read.found) }))
     .filter(({ obstacles }) => obstacles.length > 0);
@@ -129,10 +126,8 @@ function demandsOf(before: NetworkRecord, after: NetworkRecord, field?: string):
       refusal: (hosts) => featureMissing(after, need, hosts, field),
     }));
   const { name, mtu } = after;
-  if (
-    mtu !== undefined &&
-    (mtu > (before.mtu ?? 0) || (usesTunnel(after) && !usesTunnel(before)))
-  ) {
+  const getsTunnel = usesTunnel(after) && !usesTunnel(before);
+  if (mtu !== undefined && (mtu > (before.mtu ?? 0) || getsTunnel)) {
     demands.push({
       failsOn: (host) => mtuIn(after, host) < mtu,
       reasonsOf: () => withTraffic,

@@ -41,10 +41,8 @@ export async function demandUnused(
   deletion: Deletion,
 ): Promise<{ revision: number; releasedEndpoints: number }> {
   const { force } = deletion;
-  const { holders, revision } = await (force ? endpointsOf : endpointsAfterUnplug)(
-    network.id,
-    deletion,
-  );
+  const read = force ? endpointsOf : endpointsAfterUnplug;
+  const { holders, revision } = await read(network.id, deletion);
   const blocking = force ? await notAbandoned(holders, deletion) : holders;
   if (blocking.length > 0) throw networkInUse(network, blocking);
   return { revision, releasedEndpoints: holders.length };

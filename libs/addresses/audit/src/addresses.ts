@@ -14,13 +14,13 @@ import {
   withoutPrefix,
   type Address,
 } from '@skein/ip';
+import { put } from '@skein/ipam';
 import type { AuditedNetwork, AuditState } from './audit-state';
 import {
   absent,
   asFound,
   deletion,
   evidenceOf,
-  put,
   unchanged,
   type Finding,
   type Row,

@@ -186,9 +186,8 @@ export class Auditor {
   async #repair(findings: readonly Finding[]): Promise<AuditFinding[]> {
     const { registry } = this.options;
     // Correct the actors first, because the other repairs depend on their memory.
-    const corrected = await this.#correctActors(
-      findings.filter(({ kind }) => kind === 'actor_differs'),
-    );
+    const ofActors = findings.filter(({ kind }) => kind === 'actor_differs');
+    const corrected = await this.#correctActors(ofActors);
     const outcomes = new Map<string, AuditFinding['outcome']>();
     const settled: AuditFinding[] = [];
     for (const finding of findings) {

@@ -98,10 +98,6 @@ export function absent(key: string): Compare {
   return { key, target: 'modRevision', operator: '=', value: 0 };
 }
 
-export function put(key: string, record: unknown): { type: 'put'; key: string; value: string } {
-  return { type: 'put', key, value: JSON.stringify(record) };
-}
-
 /** Holds while the key is as the audit has found it: with this row, or without any. */
 export function asFound(key: string, row: Row<unknown> | undefined): Compare {
   return row === undefined ? absent(key) : unchanged(row);

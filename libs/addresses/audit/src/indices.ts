@@ -3,13 +3,13 @@
 
 import { keys, type EndpointRecord, type NetworkRecord } from '@skein/contracts';
 import { address, cidr, isCatchAll, overlaps, parseCidr, sortableAddress } from '@skein/ip';
+import { put } from '@skein/ipam';
 import type { AuditedNetwork, AuditState } from './audit-state';
 import {
   absent,
   asFound,
   deletion,
   evidenceOf,
-  put,
   unchanged,
   type Finding,
   type Row,
@@ -250,13 +250,9 @@ function overlapFindings(
       const isAllowed = [one, other].some(({ row }) => row.record.allowOverlap === true);
       if (isAllowed && one.networkId !== other.networkId) continue;
       const message = `${one.cidr} of ${one.row.record.name} overlaps ${other.cidr} of ${other.row.record.name}`;
-      findings.push({
-        kind: 'subnets_overlap',
-        networkId: one.networkId,
-        subject: one.cidr,
-        message,
-        evidence: evidenceOf(one.row, other.row),
-      });
+      const { networkId, cidr: subject } = one;
+      const evidence = evidenceOf(one.row, other.row);
+      findings.push({ kind: 'subnets_overlap', networkId, subject, message, evidence });
     }
   }
   return findings;

@@ -71,8 +71,8 @@ export class Detachments {
     const leftMs = Math.max(0, waitMs - (time.monotonicMs() - startedAt));
     const wait = { timeoutMs: releaseWithinMs, context };
     const released = detachment && release.releaseWhenUnplugged(detachment, revision, wait);
-    // The release waits only for the endpoint's own host.
     const concerned = (): string[] => (own === undefined ? hosts : [...hosts, own]);
+    // The release waits only for the endpoint's own host.
     const [{ faults: _, ...programmed }] = await Promise.all([
       within(context, 'push', () => feeds.programmed(network.id, concerned, revision, leftMs)),
       atMost(time, leftMs + answerMs / 2, released ?? Promise.resolve()),

@@ -15,19 +15,16 @@ export function inChosenNetworks(
   const byName = Map.groupBy(endpoints, ({ host, name }) => `${host} ${name}`);
   const byId = new Map<string, string[]>();
   // A container that starts or stops has only some of its endpoints. Its host keeps the others.
-  for (const { container, networkId } of endpoints.length > 0
-    ? [...endpoints, ...state.allKept()]
-    : [])
+  const withKept = endpoints.length > 0 ? [...endpoints, ...state.allKept()] : [];
+  for (const { container, networkId } of withKept)
     if (container?.id !== undefined) append(byId, container.id, networkId);
   return endpoints.filter((endpoint) => {
     const networkIds = new Set([
       ...(byName.get(`${endpoint.host} ${endpoint.name}`) ?? []).map(({ networkId }) => networkId),
       ...(byId.get(endpoint.container?.id ?? '') ?? []),
     ]);
-    return (
-      networkIds.size === 1 ||
-      chosenAmong(state, networkIds, portsOf(endpoint)) === endpoint.networkId
-    );
+    if (networkIds.size === 1) return true;
+    return chosenAmong(state, networkIds, portsOf(endpoint)) === endpoint.networkId;
   });
 }
 

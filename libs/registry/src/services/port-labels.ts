@@ -319,10 +319,8 @@ function askersOf(port: PublishedPort, endpoints: Asking): Asking {
 }
 
 function hasOtherProjects(service: KnownService | undefined, project: string): boolean {
-  return (
-    service?.endpointsOf().some((each) => projectOf(each) !== project && !hasLostLabels(each)) ===
-    true
-  );
+  const endpoints = service?.endpointsOf() ?? [];
+  return endpoints.some((each) => projectOf(each) !== project && !hasLostLabels(each));
 }
 
 /** A restore takes the endpoints that its backup lacks from their hosts, without labels. */

@@ -68,18 +68,14 @@ export class FreshView {
   readonly malformed = new Map<string, string>();
   readonly state: EntryState = new CommittedState();
   readonly #names = new NameIndex();
-  readonly #store: Store;
-  readonly #logger: Logger;
   readonly #listeners = new Set<(change: ViewChange) => void>();
   readonly #waiting: RevisionWaiters<boolean>;
   #revision = 0;
   #networkChanges = 0;
   #isRestored = false;
 
-  constructor({ store, time, logger }: { store: Store; time: Time; logger: Logger }) {
-    this.#store = store;
-    this.#waiting = new RevisionWaiters(time);
-    this.#logger = logger;
+  constructor(private readonly options: { store: Store; time: Time; logger: Logger }) {
+    this.#waiting = new RevisionWaiters(options.time);
   }
 
   get revision(): number {
@@ -165,7 +161,7 @@ export class FreshView {
     const timeoutMs = Math.max(1, Math.min(catchUpMs, deadline.remainingMs()));
     // Only the latest record, because the keys of a large network would exceed an answer.
     const sort = { by: 'modRevision', order: 'descending' } as const;
-    const { kvs, revision } = await this.#store.range(
+    const { kvs, revision } = await this.options.store.range(
       { key: prefix, prefix: true, keysOnly: true, sort, limit: 1 },
       { timeoutMs },
     );
@@ -184,7 +180,7 @@ export class FreshView {
   async unseenHosts(networkId: string): Promise<string[]> {
     const prefix = { key: keys.endpoints(networkId), prefix: true } as const;
     const attached = { ...prefix, minModRevision: this.#revision + 1, limit: maxUnseen };
-    const { kvs } = await this.#store
+    const { kvs } = await this.options.store
       .range(attached, { timeoutMs: unseenWithinMs })
       .catch(() => ({ kvs: [] }));
     return kvs.map(({ value }) => storedEndpointSchema.parse(JSON.parse(value)).host);
@@ -291,8 +287,9 @@ export class FreshView {
       if (kv.key.startsWith(keys.hostIdentities)) this.#noteIdentity(kv, type);
       return changeOf(kv, type);
     } catch (thrown) {
-      this.#logger.error({ key: kv.key, error: String(thrown) }, 'ignored a malformed record');
-      this.malformed.set(kv.key, String(thrown));
+      const error = String(thrown);
+      this.options.logger.error({ key: kv.key, error }, 'ignored a malformed record');
+      this.malformed.set(kv.key, error);
       return null;
     }
   }

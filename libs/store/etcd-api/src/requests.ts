@@ -76,9 +76,8 @@ const boundNumber = (revision: bigint): number =>
 
 export function hasFilters(request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
-  return [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
-    (each) => each !== 0n,
-  );
+  const bounds = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  return bounds.some((bound) => bound !== 0n);
 }
 
 /**
@@ -87,12 +86,8 @@ export function hasFilters(request: RangeRequest): boolean {
  */
 function isSortedAfterLimit(request: RangeRequest): boolean {
   const { sortOrder, sortTarget, limit } = request;
-  return (
-    sortOrder === SortOrder.NONE &&
-    sortTarget !== SortTarget.KEY &&
-    limit > 0n &&
-    !hasFilters(request)
-  );
+  const hasOnlyTarget = sortOrder === SortOrder.NONE && sortTarget !== SortTarget.KEY;
+  return hasOnlyTarget && limit > 0n && !hasFilters(request);
 }
 
 export function rangeOperation(request: RangeRequest): RangeOperation {

@@ -93,16 +93,11 @@ export class WatchStream {
     const watch = new StreamWatch(request, this.store, {
       events: (revisions, revision) => this.sendEvents(watchId, request, revisions, revision),
       progress: () => this.answerProgress(),
-      compacted: (compactRevision) => {
+      compacted: (revision) => {
         this.watches.delete(watchId);
         const header = { ...this.headers.now(), revision: 0n };
         // The store has no events of the compacted revision itself, so a new watch can start only after it.
-        this.send({
-          header,
-          watchId,
-          canceled: true,
-          compactRevision: BigInt(compactRevision) + 1n,
-        });
+        this.send({ header, watchId, canceled: true, compactRevision: BigInt(revision) + 1n });
       },
     });
     this.watches.set(watchId, watch);

@@ -182,11 +182,7 @@ export class Batcher {
     for (const waiting of [...this.unanswered]) {
       if (!waiting.deadline.expired) this.watchDeadline(waiting.deadline);
       else if (waiting.isSent) this.refuse(waiting, noAnswer(this.isForWrites));
-      else
-        this.refuse(
-          waiting,
-          new SkeinError('unavailable', 'Timed out before the request was sent'),
-        );
+      else this.refuse(waiting, notSent());
     }
   }
 }
@@ -196,6 +192,8 @@ function noAnswer(isWrite: boolean): SkeinError {
     ? new SkeinError('unknown_outcome', 'Request timed out; its outcome is unknown')
     : new SkeinError('deadline_exceeded', 'Request timed out');
 }
+
+const notSent = () => new SkeinError('unavailable', 'Timed out before the request was sent');
 
 function later(one: Deadline, other: Deadline): Deadline {
   return Deadline.earlier(one, other) === one ? other : one;

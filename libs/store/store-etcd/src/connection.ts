@@ -90,16 +90,9 @@ export class EtcdConnection {
   /** Called with the revision of every answer. */
   onRevision: (revision: bigint) => void = () => undefined;
 
-  constructor({
-    members,
-    tls,
-    user,
-    originKey,
-    open = grpcChannels(tls),
-    time = systemTime,
-    random = Math.random,
-    onAnswer = () => undefined,
-  }: EtcdConnectionOptions) {
+  constructor(options: EtcdConnectionOptions) {
+    const { members, tls, user, originKey, open = grpcChannels(tls) } = options;
+    const { time = systemTime, random = Math.random, onAnswer = () => undefined } = options;
     this.#onAnswer = onAnswer;
     this.#open = (address) => ({
       address,

@@ -104,9 +104,8 @@ export class EtcdLeases {
       .catch(undefinedIfDenied);
     if (listed !== undefined) return listed.leases.map(({ ID }) => ID);
     const { kvs } = await readAll(store, { prefix: '' }, options);
-    return [...new Set(kvs.flatMap(({ lease }) => lease ?? []))].map((each) =>
-      wire.leaseIdOf(each),
-    );
+    const names = new Set(kvs.flatMap(({ lease }) => lease ?? []));
+    return [...names].map((name) => wire.leaseIdOf(name));
   }
 
   async #exists(ID: bigint, timeoutMs: number): Promise<boolean> {

@@ -17,7 +17,13 @@ import {
   valueBytes,
   valueText,
 } from '@skein/etcd-protocol';
-import type { Compare, KeyValue, Operation, OperationResult } from '@skein/contracts';
+import type {
+  Compare,
+  KeyValue,
+  Operation,
+  OperationResult,
+  TransactionOperation,
+} from '@skein/contracts';
 import type { RangeRequest, TransactionReply, TransactionRequest } from '@skein/store-client';
 import { leaseIdOf, leaseNameOf } from './lease-ids';
 
@@ -81,15 +87,12 @@ export class Wire {
     const { limit = 0, revision = 0, keysOnly, countOnly, descending, sort, consistency } = request;
     const { by = 'key', order = descending === true ? 'descending' : 'ascending' } = sort ?? {};
     const isPlain = by === 'key' && order === 'ascending';
+    const direction = order === 'ascending' ? SortOrder.ASCEND : SortOrder.DESCEND;
     return {
       ...this.spanOf(request),
       limit: BigInt(limit),
       revision: BigInt(revision),
-      sortOrder: isPlain
-        ? SortOrder.NONE
-        : order === 'ascending'
-          ? SortOrder.ASCEND
-          : SortOrder.DESCEND,
+      sortOrder: isPlain ? SortOrder.NONE : direction,
       sortTarget: sortTargets[by],
       serializable: consistency === 'stale',
       keysOnly: keysOnly === true,
@@ -146,11 +149,7 @@ export class Wire {
     }
   }
 
-  transaction({
-    compare,
-    success,
-    failure,
-  }: Omit<Extract<Operation, { type: 'txn' }>, 'type'>): TxnRequest {
+  transaction({ compare, success, failure }: Omit<TransactionOperation, 'type'>): TxnRequest {
     return {
       compare: compare.map((each) => this.compare(each)),
       success: success.map((each) => this.operation(each)),
@@ -176,19 +175,13 @@ export class Wire {
     }
     if (operation.type === 'put' && responsePut !== undefined) {
       const { prevKv } = responsePut;
-      return {
-        type: 'put',
-        ...(prevKv === undefined ? {} : { previous: this.keyValue(prevKv) }),
-      };
+      return { type: 'put', ...(prevKv && { previous: this.keyValue(prevKv) }) };
     }
     if (operation.type === 'delete' && responseDeleteRange !== undefined) {
       const { deleted, prevKvs } = responseDeleteRange;
       const previous = prevKvs.map((kv) => this.keyValue(kv));
-      return {
-        type: 'delete',
-        deleted: Number(deleted),
-        ...(operation.previous === true ? { previous } : {}),
-      };
+      const result = { type: 'delete', deleted: Number(deleted) } as const;
+      return operation.previous === true ? { ...result, previous } : result;
     }
     if (operation.type === 'txn' && responseTxn !== undefined) {
       const { succeeded, responses } = responseTxn;

@@ -2,7 +2,7 @@
 // revision its transaction compares and changes. So of all copies that were sent, only one can run. The markers of a process hang on a
 // lease and disappear with it.
 
-import { LeaseService, type LeaseTimeToLiveResponse } from '@skein/etcd-protocol';
+import { LeaseService } from '@skein/etcd-protocol';
 import { SkeinError } from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
 import { every, type Time } from '@skein/basics';
@@ -80,12 +80,7 @@ export class WriteSlots {
   /** Whether the session has expired, or never was: another one will take its place. */
   async isLost(session: Session, timeoutMs: number): Promise<boolean> {
     const request = { ID: session.lease, keys: false };
-    const { leaseTimeToLive } = LeaseService;
-    const found: LeaseTimeToLiveResponse = await this.connection.call(
-      leaseTimeToLive,
-      request,
-      timeoutMs,
-    );
+    const found = await this.connection.call(LeaseService.leaseTimeToLive, request, timeoutMs);
     if (found.TTL > 0n) return false;
     if ((await this.#session?.catch(() => undefined)) === session) this.#session = undefined;
     return true;

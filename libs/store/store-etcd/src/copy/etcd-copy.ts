@@ -14,6 +14,7 @@ import {
   type ResponseHeader,
 } from '@skein/etcd-protocol';
 import { SkeinError, stateRoot, withRetry, type KeyValue } from '@skein/contracts';
+import type { Method } from '../channel';
 import { EtcdConnection, type EtcdConnectionOptions } from '../connection';
 import { undefinedIfDenied } from '../failures';
 import { isOwnLeaseId, leaseNameOf } from '../lease-ids';
@@ -186,7 +187,7 @@ export class EtcdCopy {
     let limit = 64;
     for (let key = first; ;) {
       const request = RangeRequest.fromPartial({ key, rangeEnd, limit: BigInt(limit), revision });
-      const page = await repeated(() => this.#connection.call(KVService.range, request, timeoutMs));
+      const page = await this.#call(KVService.range, request);
       revision ||= page.header?.revision ?? 0n;
       found.push(...page.kvs);
       onProgress(found.length, found.length - page.kvs.length + Number(page.count));
@@ -206,9 +207,7 @@ export class EtcdCopy {
     const used = new Set(kvs.flatMap(({ lease }) => lease ?? []));
     const { leaseLeases, leaseTimeToLive } = LeaseService;
     // etcd may refuse the list, or the keys of a lease, if other users have keys with leases.
-    const listed = await repeated(() => this.#connection.call(leaseLeases, {}, timeoutMs)).catch(
-      undefinedIfDenied,
-    );
+    const listed = await this.#call(leaseLeases, {}).catch(undefinedIfDenied);
     const ids =
       listed?.leases.map(({ ID }) => ID) ?? [...used].map((each) => this.#wire.leaseIdOf(each));
     const found: CopiedLease[] = [];
@@ -216,9 +215,7 @@ export class EtcdCopy {
       const isUsed = used.has(leaseNameOf(ID));
       if (!isUsed && isOwnLeaseId(ID)) continue;
       const request = { ID, keys: !isUsed };
-      const lease = await repeated(() =>
-        this.#connection.call(leaseTimeToLive, request, timeoutMs),
-      ).catch(undefinedIfDenied);
+      const lease = await this.#call(leaseTimeToLive, request).catch(undefinedIfDenied);
       if (lease === undefined || lease.TTL < 0n || lease.keys.length > 0) continue;
       const { TTL, grantedTTL } = lease;
       const seconds = isOwnLeaseId(ID) ? TTL : grantedTTL;
@@ -234,9 +231,7 @@ export class EtcdCopy {
     let users = 0;
     for (const lease of sessions) {
       const request = { ID: this.#wire.leaseIdOf(lease), keys: false };
-      const { TTL } = await repeated(() =>
-        this.#connection.call(LeaseService.leaseTimeToLive, request, timeoutMs),
-      );
+      const { TTL } = await this.#call(LeaseService.leaseTimeToLive, request);
       if (!isAbandoned(Number(TTL))) users += 1;
     }
     return users;
@@ -245,7 +240,7 @@ export class EtcdCopy {
   async #grant({ lease, ttlMs }: CopiedLease): Promise<void> {
     const request = { ID: this.#wire.leaseIdOf(lease), TTL: BigInt(Math.ceil(ttlMs / 1_000)) };
     try {
-      await repeated(() => this.#connection.call(LeaseService.leaseGrant, request, timeoutMs));
+      await this.#call(LeaseService.leaseGrant, request);
     } catch (thrown) {
       if (SkeinError.from(thrown).code !== 'lease_exists') throw thrown;
       // An interrupted copy has granted it.
@@ -256,7 +251,7 @@ export class EtcdCopy {
   async #putOrigin(origin: Origin): Promise<void> {
     const key = this.#wire.keyOf(originKey);
     const request = PutRequest.fromPartial({ key, value: Buffer.from(JSON.stringify(origin)) });
-    await repeated(() => this.#connection.call(KVService.put, request, timeoutMs));
+    await this.#call(KVService.put, request);
   }
 
   async #run(operations: readonly RequestOp[], onProgress: OnProgress): Promise<void> {
@@ -265,12 +260,16 @@ export class EtcdCopy {
     const work = async (): Promise<void> => {
       for (let success = batches.pop(); success !== undefined; success = batches.pop()) {
         const request = { compare: [], success, failure: [] };
-        await repeated(() => this.#connection.call(KVService.txn, request, timeoutMs));
+        await this.#call(KVService.txn, request);
         done += success.length;
         onProgress(done, operations.length);
       }
     };
     await Promise.all(Array.from({ length: batchesAtOnce }, work));
+  }
+
+  #call<Request, Response>(method: Method<Request, Response>, request: Request): Promise<Response> {
+    return repeated(() => this.#connection.call(method, request, timeoutMs));
   }
 }
 
