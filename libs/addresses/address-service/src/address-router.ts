@@ -204,13 +204,9 @@ export class AddressRouter {
     if (known !== undefined) return known;
     const { store, replica, restMs, activationTtlMs, time } = this.options;
     const onActive = (isActive: boolean): void => this.setActive(networkId, isActive);
-    return this.system.spawn<NetworkMessage>(
-      networkActorKind,
-      networkId,
-      () =>
-        new NetworkActor({ store, networkId, replica, restMs, activationTtlMs, onActive, time }),
-      { mailboxLimit },
-    );
+    const create = (): NetworkActor =>
+      new NetworkActor({ store, networkId, replica, restMs, activationTtlMs, onActive, time });
+    return this.system.spawn<NetworkMessage>(networkActorKind, networkId, create, { mailboxLimit });
   }
 
   private setActive(networkId: string, isActive: boolean): void {
@@ -260,9 +256,8 @@ export class AddressRouter {
   ): Promise<Reply> {
     const answer = await this.askLocal(networkId, command, context);
     if (answer !== null && 'outcome' in answer) return wireReply(answer);
-    throw new SkeinError('fenced', 'The actor is no longer active on this replica', {
-      facts: { network: networkId },
-    });
+    const facts = { network: networkId };
+    throw new SkeinError('fenced', 'The actor is no longer active on this replica', { facts });
   }
 
   private async waitBeforeRetry(

@@ -186,9 +186,8 @@ export class Auditor {
   async #repair(findings: readonly Finding[]): Promise<AuditFinding[]> {
     const { registry } = this.options;
     // Correct the actors first, because the other repairs depend on their memory.
-    const corrected = await this.#correctActors(
-      findings.filter(({ kind }) => kind === 'actor_differs'),
-    );
+    const ofActors = findings.filter(({ kind }) => kind === 'actor_differs');
+    const corrected = await this.#correctActors(ofActors);
     const outcomes = new Map<string, AuditFinding['outcome']>();
     const settled: AuditFinding[] = [];
     for (const finding of findings) {
@@ -233,12 +232,8 @@ export class Auditor {
   async #isDone(finding: Finding, repair: Repair): Promise<boolean> {
     const command = commandOf(finding, repair, this.#cause());
     if (command !== undefined) return this.#command(finding.networkId ?? '', command);
-    const { compare, success } = repair;
-    const { succeeded } = await this.options.store.txn({
-      compare: [...compare],
-      success: [...success],
-    });
-    return succeeded;
+    const request = { compare: [...repair.compare], success: [...repair.success] };
+    return (await this.options.store.txn(request)).succeeded;
   }
 
   /** Returns false if nothing was done because the state has changed. */

@@ -278,9 +278,7 @@ export class Turn {
     const text = JSON.stringify(author);
     for (const { kind, id } of changes) {
       if (kind !== 'endpoint' && kind !== 'service') continue;
-      const noted = this.authors.get(text) ?? { author, keys: [] };
-      noted.keys.push(this.keyOf(kind, id));
-      this.authors.set(text, noted);
+      this.authors.getOrInsert(text, { author, keys: [] }).keys.push(this.keyOf(kind, id));
     }
   }
 
@@ -362,8 +360,6 @@ function revisionBefore(change: Change): number {
 function tooLarge(command: NetworkCommand, limit: number): Outcome<never> {
   const facts = { limit };
   const message = 'The request is too large for one transaction: split it';
-  return refuse('invalid_request', message, {
-    field: command.kind === 'allocate' ? 'requests' : 'endpoints',
-    facts,
-  });
+  const field = command.kind === 'allocate' ? 'requests' : 'endpoints';
+  return refuse('invalid_request', message, { field, facts });
 }

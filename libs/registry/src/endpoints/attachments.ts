@@ -289,11 +289,8 @@ export class Attachments {
       }
       return { endpoint: { ...record.endpoint, revision: kv.modRevision } };
     }
-    throw new SkeinError(
-      'idempotency_key_reused',
-      'This Idempotency-Key was used for another request',
-      { field: 'Idempotency-Key' },
-    );
+    const message = 'This Idempotency-Key was used for another request';
+    throw new SkeinError('idempotency_key_reused', message, { field: 'Idempotency-Key' });
   }
 
   /**
@@ -307,11 +304,10 @@ export class Attachments {
   ): Promise<boolean> {
     const record = keys.idempotency(key);
     const refusal = { request, error: SkeinError.from(reason).toBody() };
+    const value = JSON.stringify({ ...refusedRecord, refusal });
     const marking = this.options.store.txn({
       compare: [unchanged(record, refusedAt)],
-      success: [
-        { type: 'put', key: record, value: JSON.stringify({ ...refusedRecord, refusal }), lease },
-      ],
+      success: [{ type: 'put', key: record, value, lease }],
       failure: [],
     });
     const { succeeded, revision } = await marking.catch((thrown: unknown) => {

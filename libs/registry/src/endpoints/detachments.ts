@@ -71,16 +71,10 @@ export class Detachments {
     const leftMs = Math.max(0, waitMs - (time.monotonicMs() - startedAt));
     const wait = { timeoutMs: releaseWithinMs, context };
     const released = detachment && release.releaseWhenUnplugged(detachment, revision, wait);
+    const concerned = (): string[] => (own === undefined ? hosts : [...hosts, own]);
     // The release waits only for the endpoint's own host.
     const [{ faults: _, ...programmed }] = await Promise.all([
-      within(context, 'push', () =>
-        feeds.programmed(
-          network.id,
-          () => [...hosts, ...(own === undefined ? [] : [own])],
-          revision,
-          leftMs,
-        ),
-      ),
+      within(context, 'push', () => feeds.programmed(network.id, concerned, revision, leftMs)),
       atMost(time, leftMs + answerMs / 2, released ?? Promise.resolve()),
     ]);
     return { revision, ...programmed };
@@ -114,15 +108,12 @@ export class Detachments {
 /** For a reference that this replica's view does not contain. It may be an id or a name, and the actor may know it. */
 function possibleReferences(reference: string): { endpointIds: string[]; name?: string } {
   const { data: name } = endpointNameSchema.safeParse(reference.toLowerCase());
-  return {
-    endpointIds: idSchema.safeParse(reference).success ? [reference] : [],
-    ...(name === undefined ? {} : { name }),
-  };
+  const endpointIds = idSchema.safeParse(reference).success ? [reference] : [];
+  return name === undefined ? { endpointIds } : { endpointIds, name };
 }
 
 function notFound(network: NetworkEntry, reference: string): SkeinError {
-  return new SkeinError('endpoint_not_found', `Endpoint '${reference}' not found`, {
-    field: 'endpoint',
-    facts: { network: network.id, endpoint: reference },
-  });
+  const message = `Endpoint '${reference}' not found`;
+  const facts = { network: network.id, endpoint: reference };
+  return new SkeinError('endpoint_not_found', message, { field: 'endpoint', facts });
 }

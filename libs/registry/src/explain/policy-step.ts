@@ -48,9 +48,8 @@ export function askedPort(text: string): AskedPort {
   const isOne = one?.protocol === 'icmp' || (one?.from !== undefined && one.to === undefined);
   if (one !== undefined && isOne && others.length === 0)
     return { protocol: one.protocol, port: one.from };
-  throw new SkeinError('invalid_request', 'Expected one port, such as 5432, 53/udp or icmp', {
-    field: 'port',
-  });
+  const message = 'Expected one port, such as 5432, 53/udp or icmp';
+  throw new SkeinError('invalid_request', message, { field: 'port' });
 }
 
 /** Rules name the ports of containers. So a published port stands for its target, and no port for all targets. */
@@ -107,13 +106,8 @@ export function policySteps(question: PolicyQuestion): Step[] {
   if (refused.length === 0) {
     const used = [...new Set(pairs.flatMap(({ allowing }) => allowing))].map(ruleText);
     const detail = `Allowed${onPort} by ${used.length === 1 ? 'the rule' : 'the rules'} ${listed(used.map(ruleLine), maxNamed, '; ')}`;
-    return [
-      step('policy', true, detail, {
-        policy,
-        isAllowed: true,
-        rules: used.slice(0, maxNamed).map((each) => each.name),
-      }),
-    ];
+    const names = used.slice(0, maxNamed).map((each) => each.name);
+    return [step('policy', true, detail, { policy, isAllowed: true, rules: names })];
   }
   const sides = { from: selectorOf(from, isShared), to: selectorOf(to, isShared) };
   const command = allowCommand(name, { ...sides, ports });
@@ -147,8 +141,7 @@ function groupsOf(
   for (const endpoint of party.endpoints) {
     const peer = index.peerOf(endpoint);
     const key = JSON.stringify(peer);
-    if (!groups.has(key)) groups.set(key, { peer, names: [] });
-    groups.get(key)?.names.push(endpoint.name);
+    groups.getOrInsert(key, { peer, names: [] }).names.push(endpoint.name);
   }
   return [...groups.values()];
 }

@@ -43,12 +43,8 @@ export class ForwardOpener {
       if (connected === undefined) continue;
       // Invariant: a client learns of a connection only after it is in the history.
       if (request.dryRun !== true) await this.#record(endpoint, request, context);
-      return {
-        id: request.forward,
-        host: endpoint.host,
-        endpoint: shownNameOf(endpoint),
-        ...connected,
-      };
+      const name = shownNameOf(endpoint);
+      return { id: request.forward, host: endpoint.host, endpoint: name, ...connected };
     }
     throw failure;
   }
@@ -70,9 +66,8 @@ export class ForwardOpener {
     const serving = backends.filter(isLive);
     if (serving.length > 0) return serving.map(({ endpoint }) => endpoint);
     const hint = `See skein service show ${network.name} ${name}. A container that is not ready can be reached by its own name.`;
-    throw new SkeinError('connect_failed', `Service '${name}' has no backend that serves`, {
-      facts: { hint },
-    });
+    const message = `Service '${name}' has no backend that serves`;
+    throw new SkeinError('connect_failed', message, { facts: { hint } });
   }
 
   /** For a clear error. The agent checks it too, and again with each change (P10). */

@@ -23,13 +23,8 @@ export const joinTokenText = (id: string, secret: string): string => `${prefix}-
 export function parseJoinToken(text: string): { readonly id: string; readonly secret: string } {
   const [, id, secret] = joinTokenPattern.exec(text.trim()) ?? [];
   if (id !== undefined && secret !== undefined) return { id, secret };
-  throw new SkeinError(
-    'join_token_malformed',
-    `Invalid join token: expected ${prefix}-<id>-<secret>`,
-    {
-      field: 'token',
-    },
-  );
+  const message = `Invalid join token: expected ${prefix}-<id>-<secret>`;
+  throw new SkeinError('join_token_malformed', message, { field: 'token' });
 }
 
 /**
@@ -80,13 +75,7 @@ export function joinTokenView(
   { digest: _, isRevoked, ...record }: JoinTokenRecord,
   now: number,
 ): JoinTokenView {
-  const ended =
-    isRevoked === true
-      ? ('revoked' as const)
-      : record.usesLeft < 1
-        ? ('used_up' as const)
-        : now >= record.expiresAt
-          ? ('expired' as const)
-          : undefined;
-  return { ...record, state: ended ?? 'usable' };
+  if (isRevoked === true) return { ...record, state: 'revoked' };
+  if (record.usesLeft < 1) return { ...record, state: 'used_up' };
+  return { ...record, state: now >= record.expiresAt ? 'expired' : 'usable' };
 }

@@ -68,18 +68,14 @@ export class FreshView {
   readonly malformed = new Map<string, string>();
   readonly state: EntryState = new CommittedState();
   readonly #names = new NameIndex();
-  readonly #store: Store;
-  readonly #logger: Logger;
   readonly #listeners = new Set<(change: ViewChange) => void>();
   readonly #waiting: RevisionWaiters<boolean>;
   #revision = 0;
   #networkChanges = 0;
   #isRestored = false;
 
-  constructor({ store, time, logger }: { store: Store; time: Time; logger: Logger }) {
-    this.#store = store;
-    this.#waiting = new RevisionWaiters(time);
-    this.#logger = logger;
+  constructor(private readonly options: { store: Store; time: Time; logger: Logger }) {
+    this.#waiting = new RevisionWaiters(options.time);
   }
 
   get revision(): number {
@@ -165,7 +161,7 @@ export class FreshView {
     const timeoutMs = Math.max(1, Math.min(catchUpMs, deadline.remainingMs()));
     // Only the latest record, because the keys of a large network would exceed an answer.
     const sort = { by: 'modRevision', order: 'descending' } as const;
-    const { kvs, revision } = await this.#store.range(
+    const { kvs, revision } = await this.options.store.range(
       { key: prefix, prefix: true, keysOnly: true, sort, limit: 1 },
       { timeoutMs },
     );
@@ -176,16 +172,15 @@ export class FreshView {
   /** Throws `unavailable` if the view does not reach the revision in time. */
   async demandReached(revision: number, deadline: Deadline): Promise<void> {
     if (await this.reached(revision, Math.min(catchUpMs, deadline.remainingMs()))) return;
-    throw new SkeinError('unavailable', `The registry has not received revision ${revision} yet`, {
-      facts: { revision, seen: this.revision },
-    });
+    const message = `The registry has not received revision ${revision} yet`;
+    throw new SkeinError('unavailable', message, { facts: { revision, seen: this.revision } });
   }
 
   /** Hosts of endpoints that were attached after this view's revision. Empty if the store does not answer in time. */
   async unseenHosts(networkId: string): Promise<string[]> {
     const prefix = { key: keys.endpoints(networkId), prefix: true } as const;
     const attached = { ...prefix, minModRevision: this.#revision + 1, limit: maxUnseen };
-    const { kvs } = await this.#store
+    const { kvs } = await this.options.store
       .range(attached, { timeoutMs: unseenWithinMs })
       .catch(() => ({ kvs: [] }));
     return kvs.map(({ value }) => storedEndpointSchema.parse(JSON.parse(value)).host);
@@ -200,20 +195,17 @@ export class FreshView {
     }
     const found = this.network(reference);
     if (found !== undefined) return found;
-    throw new SkeinError('network_not_found', `Network '${reference}' not found`, {
-      field: 'network',
-      facts: { network: reference },
-    });
+    const message = `Network '${reference}' not found`;
+    const facts = { network: reference };
+    throw new SkeinError('network_not_found', message, { field: 'network', facts });
   }
 
   async findHost(reference: string, deadline: Deadline): Promise<HostEntry> {
     if (this.host(reference) === undefined) await this.refresh(keys.hosts, deadline);
     const found = this.host(reference);
     if (found !== undefined) return found;
-    throw new SkeinError('host_not_found', `Host '${reference}' not found`, {
-      field: 'host',
-      facts: { host: reference },
-    });
+    const message = `Host '${reference}' not found`;
+    throw new SkeinError('host_not_found', message, { field: 'host', facts: { host: reference } });
   }
 
   async findEndpoint(
@@ -228,10 +220,8 @@ export class FreshView {
     const found = this.endpoint(networkId, reference);
     if (found !== undefined) return found;
     const message = `Endpoint '${reference}' not found${this.stoppedNote(networkId, reference)}`;
-    throw new SkeinError('endpoint_not_found', message, {
-      field: 'endpoint',
-      facts: { network: networkId, endpoint: reference },
-    });
+    const facts = { network: networkId, endpoint: reference };
+    throw new SkeinError('endpoint_not_found', message, { field: 'endpoint', facts });
   }
 
   /** Returns the end of a sentence if a stopped container has this name, and otherwise ''. */
@@ -297,8 +287,9 @@ export class FreshView {
       if (kv.key.startsWith(keys.hostIdentities)) this.#noteIdentity(kv, type);
       return changeOf(kv, type);
     } catch (thrown) {
-      this.#logger.error({ key: kv.key, error: String(thrown) }, 'ignored a malformed record');
-      this.malformed.set(kv.key, String(thrown));
+      const error = String(thrown);
+      this.options.logger.error({ key: kv.key, error }, 'ignored a malformed record');
+      this.malformed.set(kv.key, error);
       return null;
     }
   }

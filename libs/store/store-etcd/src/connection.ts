@@ -90,16 +90,9 @@ export class EtcdConnection {
   /** Called with the revision of every answer. */
   onRevision: (revision: bigint) => void = () => undefined;
 
-  constructor({
-    members,
-    tls,
-    user,
-    originKey,
-    open = grpcChannels(tls),
-    time = systemTime,
-    random = Math.random,
-    onAnswer = () => undefined,
-  }: EtcdConnectionOptions) {
+  constructor(options: EtcdConnectionOptions) {
+    const { members, tls, user, originKey, open = grpcChannels(tls) } = options;
+    const { time = systemTime, random = Math.random, onAnswer = () => undefined } = options;
     this.#onAnswer = onAnswer;
     this.#open = (address) => ({
       address,
@@ -259,9 +252,7 @@ export class EtcdConnection {
       address === undefined ? this.#members[this.#current] : this.#members.find(isWanted);
     if (known !== undefined) return known;
     if (address === undefined) throw new Error('an etcd store needs at least one member');
-    const other = this.#others.get(address) ?? this.#open(address);
-    this.#others.set(address, other);
-    return other;
+    return this.#others.getOrInsertComputed(address, () => this.#open(address));
   }
 
   #leave(member: Member): void {
