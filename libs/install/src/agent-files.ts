@@ -58,13 +58,11 @@ export function agentSettings(choices: AgentChoices): Settings {
     ...(hasAuthority ? { SKEIN_NATS_CA: authorityPath } : {}),
     SKEIN_STATE_DIR: stateDir,
     ...(pairs.length === 0 ? {} : { SKEIN_HOST_LABELS: pairs.join(',') }),
-    ...(hasDocker
-      ? {
-          SKEIN_DOCKER_SOCKET: dockerSocket,
-          SKEIN_PLUGIN_SOCKET: pluginSocket,
-          SKEIN_HOST_RESOLVER: 'true',
-        }
-      : {}),
+    ...(hasDocker && {
+      SKEIN_DOCKER_SOCKET: dockerSocket,
+      SKEIN_PLUGIN_SOCKET: pluginSocket,
+      SKEIN_HOST_RESOLVER: 'true',
+    }),
   };
 }
 

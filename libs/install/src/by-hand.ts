@@ -39,13 +39,14 @@ export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | u
   if (hostId === undefined || address === undefined || !existsSync(pathOf(root, 'ca.pem')))
     return undefined;
   if (name !== hostId) throw unfit('SKEIN_HOST_NAME differs from SKEIN_HOST_ID');
-  const isManager = [
+  const ofManager = [
     'nats.conf',
     'consensus.creds',
     'ipam.creds',
     'registry.creds',
     'gateway.creds',
-  ].some((each) => existsSync(pathOf(root, each)));
+  ];
+  const isManager = ofManager.some((each) => existsSync(pathOf(root, each)));
   if (isManager) demandUsualManager(root, { id: hostId, address }, list);
   const ca = readText(pathOf(root, 'ca.pem'));
   const host: HostDescription = {
@@ -64,10 +65,8 @@ export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | u
     ...(isManager ? { voters: list.map(({ id }) => id) } : {}),
   };
   const gossipKeys = agent['SKEIN_GOSSIP_KEYS']?.split(',') ?? [];
-  return {
-    host,
-    access: { ca, joinCredentials: readText(pathOf(root, 'join.creds')), gossipKeys },
-  };
+  const joinCredentials = readText(pathOf(root, 'join.creds'));
+  return { host, access: { ca, joinCredentials, gossipKeys } };
 }
 
 function demandUsualManager(root: string, own: Manager, list: readonly Manager[]): void {

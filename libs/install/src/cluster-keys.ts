@@ -105,11 +105,8 @@ export async function createCluster(nowMs: number) {
   const keys = await makeKeys({}, [], nowMs);
   const { operator, certificates } = keys;
   const rootKeys: RootKeys = { operator, certificates };
-  const secrets = await managerSecretsOf(
-    keys,
-    await createIssuer(certificates, nowMs),
-    hostPermissions,
-  );
+  const issuer = await createIssuer(certificates, nowMs);
+  const secrets = await managerSecretsOf(keys, issuer, hostPermissions);
   const access: ClusterAccess = {
     ca: certificates.certificate,
     joinCredentials: secrets.signed['join.creds'] ?? '',

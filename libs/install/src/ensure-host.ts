@@ -180,11 +180,8 @@ function formerManagerFiles({ host, access }: HostSetup, root: string): Files {
   const whole = Object.fromEntries(managerOnlyNames.map((name) => [name, '']));
   if (!existsSync(path(secretsName))) return whole;
   const secrets = readJson(path(secretsName)) as ManagerSecrets;
-  const former = hostFiles({
-    host,
-    access,
-    manager: { secrets, certificate: { certificate: '', key: '' } },
-  });
+  const manager = { secrets, certificate: { certificate: '', key: '' } };
+  const former = hostFiles({ host, access, manager });
   const kept = hostFiles({ host, access });
   const settings = Object.entries(former).filter(([name]) => !(name in kept || name in whole));
   return { ...Object.fromEntries(settings), ...whole };

@@ -35,11 +35,7 @@ export async function certified(setup: HostSetup, nowMs: number): Promise<HostSe
   const has = (name: string): boolean =>
     (isIP(name) === 0 ? own.checkHost(name) : own.checkIP(name)) !== undefined;
   if (addressesOf(certifiedAs(host)).every(has)) return setup;
-  const certificate = await managerCertificate(
-    manager.secrets,
-    access.ca,
-    certifiedAs(host),
-    nowMs,
-  );
+  const { secrets } = manager;
+  const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
   return { ...setup, manager: { ...manager, certificate } };
 }

@@ -55,10 +55,8 @@ export function createRecoveryKey(secret = randomBytes(lengths.secret)): Recover
 
 /** Key and nonce. Each pair encrypts one message. */
 function cipherFor(privateKey: KeyObject, other: string, sender: string, recipient: string) {
-  const publicKey = createPublicKey({
-    key: { kty: 'OKP', crv: 'X25519', x: other },
-    format: 'jwk',
-  });
+  const jwk = { kty: 'OKP', crv: 'X25519', x: other };
+  const publicKey = createPublicKey({ key: jwk, format: 'jwk' });
   const shared = diffieHellman({ privateKey, publicKey });
   const length = lengths.key + lengths.nonce;
   const bytes = Buffer.from(hkdfSync('sha256', shared, sender + recipient, 'skein backup', length));
@@ -72,11 +70,8 @@ export function sealKeys(keys: BackupKeys, publicKey: string, checksum: string):
   const cipher = createCipheriv(...cipherFor(own, publicKey, sender, publicKey));
   cipher.setAAD(Buffer.from(checksum));
   // Compressed, since readers limit the length of the backup's last line.
-  const parts = [
-    cipher.update(gzipSync(JSON.stringify(keys))),
-    cipher.final(),
-    cipher.getAuthTag(),
-  ];
+  const packed = gzipSync(JSON.stringify(keys));
+  const parts = [cipher.update(packed), cipher.final(), cipher.getAuthTag()];
   const data = Buffer.concat(parts).toString('base64url');
   return { recoveryKeyId: recoveryKeyIdOf(publicKey), sender, data };
 }

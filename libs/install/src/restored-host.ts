@@ -57,16 +57,13 @@ export async function restoredHost(
     state: 'active',
     layout: host.layout,
   };
+  const value = JSON.stringify({ managers: [own, ...others], rollout, removed });
   const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).standing;
   return {
     // The backup may be of an earlier release, whose services had other permissions.
     setup: await renewed({ host, access, manager: { secrets, certificate } }, nowMs),
     writes: [
-      {
-        type: 'put',
-        key: keys.managers,
-        value: JSON.stringify({ managers: [own, ...others], rollout, removed }),
-      },
+      { type: 'put', key: keys.managers, value },
       // The new agent joins with this token, which a lost manager with the same id may have used up.
       { type: 'delete', key: keys.joinToken(token.id) },
     ],

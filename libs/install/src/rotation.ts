@@ -48,12 +48,9 @@ export async function withStages(
   const keys = { ...made, accountId: accountIdOf(old.keys) };
   const issuer = await createIssuer(certificates, nowMs);
   const credentials = await signedCredentials(keys);
+  const configuration = old.signed[configurationName] ?? '';
   const accepting = async (...accepted: ManagerSecrets['keys'][]) => ({
-    [configurationName]: await replacedConfiguration(
-      old.signed[configurationName] ?? '',
-      keys.accountId,
-      accepted,
-    ),
+    [configurationName]: await replacedConfiguration(configuration, keys.accountId, accepted),
   });
   const both = await accepting(old.keys, keys);
   const after: ClusterAccess = {

@@ -158,10 +158,8 @@ export async function removeUnits(home: string, machine: Machine): Promise<void>
   if (paths.length === 0) return;
   for (const path of [...paths, join(unitFolder, 'multi-user.target.wants/skein.target')])
     machine.remove(path);
-  for (const folder of [
-    ...paths.map(dirname).filter((each) => each !== unitFolder),
-    configFolder,
-  ]) {
+  const subfolders = paths.map(dirname).filter((each) => each !== unitFolder);
+  for (const folder of [...subfolders, configFolder]) {
     const full = join(machine.root, folder);
     if (existsSync(full) && readdirSync(full).length === 0) machine.remove(folder);
   }

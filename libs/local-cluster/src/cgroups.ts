@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { succeeds } from '@skein/basics';
 import { readOwnFile } from '@skein/machine';
 
 /** All mounted cgroup hierarchies, version 1 and 2. */
@@ -18,12 +19,9 @@ export function thawContainers(parent: string): void {
   for (const group of hierarchies().map((folder) => join(folder, parent))) {
     if (!existsSync(join(group, 'freezer.state'))) continue;
     for (const container of readdirSync(group)) {
-      try {
-        // eslint-disable-next-line skein/one-file-writer -- a setting of the kernel
-        writeFileSync(join(group, container, 'freezer.state'), 'THAWED');
-      } catch {
-        // A file of the group itself, or a container that has just been removed.
-      }
+      // It fails for a file of the group itself, or a container that has just been removed.
+      // eslint-disable-next-line skein/one-file-writer -- a setting of the kernel
+      succeeds(() => writeFileSync(join(group, container, 'freezer.state'), 'THAWED'));
     }
   }
 }

@@ -190,12 +190,8 @@ function killNow(pid: number): void {
 /** The last line of a log, or the error in it, to show to the user. */
 function lastWords(log: string): string {
   const line = readOwnFile(log).trim().split('\n').at(-1) ?? '';
-  const words = faultIn(line) ?? line;
-  return words === '' ? '' : ` (${words.slice(0, 300)})`;
-}
-
-/** Services log JSON. The message of an error includes those of its causes. */
-function faultIn(line: string): string | undefined {
+  // Services log JSON. The message of an error includes those of its causes.
   const entry = tryOr(() => JSON.parse(line) as { err?: { message?: string } }, null);
-  return entry?.err?.message;
+  const words = entry?.err?.message ?? line;
+  return words === '' ? '' : ` (${words.slice(0, 300)})`;
 }

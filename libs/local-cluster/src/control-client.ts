@@ -5,13 +5,8 @@ import { SkeinError } from '@skein/errors';
 import type { ControlMethod, ControlParams, ControlResult } from './control-protocol';
 import { readLines } from './lines';
 
-interface Waiting {
-  resolve(result: unknown): void;
-  reject(error: Error): void;
-}
-
 export class ControlClient {
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   #nextId = 1;
 
   private constructor(private readonly socket: Socket) {
@@ -35,16 +30,16 @@ export class ControlClient {
     });
   }
 
-  call<M extends ControlMethod>(method: M, params: ControlParams<M>): Promise<ControlResult<M>> {
+  async call<M extends ControlMethod>(
+    method: M,
+    params: ControlParams<M>,
+  ): Promise<ControlResult<M>> {
+    if (this.socket.destroyed) throw new SkeinError('unavailable', 'The local cluster has stopped');
     const id = this.#nextId++;
-    return new Promise((resolve, reject) => {
-      if (this.socket.destroyed) {
-        reject(new SkeinError('unavailable', 'The local cluster has stopped'));
-        return;
-      }
-      this.#waiting.set(id, { resolve: resolve as (result: unknown) => void, reject });
-      this.socket.write(`${JSON.stringify({ id, method, params })}\n`);
-    });
+    const answer = Promise.withResolvers<unknown>();
+    this.#waiting.set(id, answer);
+    this.socket.write(`${JSON.stringify({ id, method, params })}\n`);
+    return answer.promise as Promise<ControlResult<M>>;
   }
 
   close(): void {

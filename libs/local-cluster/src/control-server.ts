@@ -2,7 +2,7 @@
 // get a typed error.
 
 import { chmodSync } from 'node:fs';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { SkeinError } from '@skein/errors';
 import type { z } from 'zod';
 import { type ControlHandlers, type ControlMethod, controlMethods } from './control-protocol';
@@ -18,9 +18,10 @@ interface Line {
 export function serveControl(path: string, handlers: ControlHandlers): Promise<Server> {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
-    readLines(socket, (line) => {
-      void answer(line, handlers).then((reply) => write(socket, reply));
-    });
+    const write = (reply: object): void => {
+      if (!socket.destroyed) socket.write(`${JSON.stringify(reply)}\n`);
+    };
+    readLines(socket, (line) => void answer(line, handlers).then(write));
   });
   return new Promise((resolve, reject) => {
     // Keep this listener: an error while accepting, for example without free file descriptors, must not end the
@@ -31,10 +32,6 @@ export function serveControl(path: string, handlers: ControlHandlers): Promise<S
       resolve(server);
     });
   });
-}
-
-function write(socket: Socket, reply: object): void {
-  if (!socket.destroyed) socket.write(`${JSON.stringify(reply)}\n`);
 }
 
 async function answer(text: string, handlers: ControlHandlers): Promise<object> {
@@ -55,6 +52,6 @@ async function answer(text: string, handlers: ControlHandlers): Promise<object> 
 
 function invalidRequest({ issues }: z.ZodError): SkeinError {
   const told = issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-  const field = issues[0]?.path.join('.') ?? '';
-  return new SkeinError('invalid_request', told.join('; '), field === '' ? {} : { field });
+  const field = issues[0]?.path.join('.') || undefined;
+  return new SkeinError('invalid_request', told.join('; '), { field });
 }

@@ -92,7 +92,8 @@ export async function launch(
     if (record !== null && records.isAlive(record.supervisor))
       process.kill(record.supervisor.pid, 'SIGKILL');
     else child.kill('SIGKILL');
-    await gone(record === null ? [outer] : [outer, record.supervisor]);
+    const marks = record === null ? [outer] : [outer, record.supervisor];
+    while (marks.some(records.isAlive)) await delay(10);
     records.removeRecord(dataDir);
     throw error;
   }
@@ -152,10 +153,6 @@ function spawnSupervisor(
 
 function mark(pid: number): records.ProcessMark {
   return { pid, startTicks: records.startTicksOf(pid) ?? '' };
-}
-
-async function gone(marks: readonly records.ProcessMark[]): Promise<void> {
-  while (marks.some((one) => records.isAlive(one))) await delay(10);
 }
 
 /** `unshare` forks after it has created the namespaces. Never resolves if it exits before: `supervisorReady` then says why. */

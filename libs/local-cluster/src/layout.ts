@@ -135,10 +135,8 @@ export function createLayout(size: LayoutSize): LocalLayout {
 const firstEtcdPort = 2_379;
 
 /** Running managers keep their ports when others come and go. */
-function etcdPortsOf({
-  managers,
-  etcdPorts,
-}: Pick<LocalLayout, 'managers' | 'etcdPorts'>): Record<string, number> {
+function etcdPortsOf(layout: Pick<LocalLayout, 'managers' | 'etcdPorts'>): Record<string, number> {
+  const { managers, etcdPorts } = layout;
   const ports = managers.map((id, at) => [id, etcdPorts?.[id] ?? firstEtcdPort + at] as const);
   return Object.fromEntries(ports);
 }
@@ -200,12 +198,10 @@ export const replicaProcess = (app: string, index: number): string =>
   index === 0 ? app : `${app}-${index + 1}`;
 
 /** The namespaces of control plane processes, managers first. Empty unless the layout is `apart`. */
-export function placesOf({
-  apart,
-  managers,
-  replicas = 1,
-  store,
-}: Pick<LocalLayout, 'apart' | 'managers' | 'replicas' | 'store'>): readonly LocalPlace[] {
+export function placesOf(
+  layout: Pick<LocalLayout, 'apart' | 'managers' | 'replicas' | 'store'>,
+): readonly LocalPlace[] {
+  const { apart, managers, replicas = 1, store } = layout;
   if (apart !== true) return [];
   const each = Array.from({ length: replicas }, (_, index) => index);
   const processes = [

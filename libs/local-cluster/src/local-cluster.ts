@@ -75,7 +75,7 @@ export class LocalCluster {
     const dataDir = join(records.runsDir(options.home), options.name);
     refuseSecond(options, dataDir);
     const { layout, launched } = await launchOnSockets(dataDir, options).catch((error: unknown) => {
-      const told = withKeptLogs(error, options.home, dataDir, options.ephemeral);
+      const told = withKeptLogs(error, dataDir, options);
       if (options.ephemeral) rmSync(dataDir, { recursive: true, force: true });
       updateClientFile(options.home);
       throw told;
@@ -83,19 +83,16 @@ export class LocalCluster {
     const { record, child } = launched;
     updateClientFile(options.home);
     const control = await ControlClient.connect(join(dataDir, 'control.sock'));
-    const { home, ephemeral } = options;
-    const cluster = new LocalCluster(
-      ...([record, layout.adminToken, control, home, child, ephemeral] as const),
-      layout.hosts.map(({ id }) => id),
-    );
+    const { home, ephemeral, signal } = options;
+    const token = layout.adminToken;
+    const hosts = layout.hosts.map(({ id }) => id);
+    const cluster = new LocalCluster(record, token, control, home, child, ephemeral, hosts);
     options.progress('waiting for the hosts');
-    await hostsUp(record.url, layout.adminToken, layout.hosts.length, options.signal).catch(
-      async (error: unknown) => {
-        const told = withKeptLogs(error, options.home, dataDir, options.ephemeral);
-        await cluster.stop();
-        throw told;
-      },
-    );
+    await hostsUp(record.url, token, hosts.length, signal).catch(async (error: unknown) => {
+      const told = withKeptLogs(error, dataDir, options);
+      await cluster.stop();
+      throw told;
+    });
     return cluster;
   }
 
@@ -192,7 +189,7 @@ export function keepLogs(home: string, dataDir: string): string {
 }
 
 /** Replaces paths in an error that point into the deleted data folder by those of the saved logs. */
-function withKeptLogs(error: unknown, home: string, dataDir: string, ephemeral: boolean): unknown {
+function withKeptLogs(error: unknown, dataDir: string, { home, ephemeral }: StartOptions): unknown {
   const logs = join(dataDir, 'logs');
   if (!ephemeral || !(error instanceof SkeinError) || !existsSync(logs)) return error;
   const kept = keepLogs(home, dataDir);

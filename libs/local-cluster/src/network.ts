@@ -64,14 +64,8 @@ export class Network {
 
   /** Mounts a private /run, so that the names of these network namespaces are not visible outside. Creates the underlay. */
   async prepare(): Promise<void> {
-    await stage('mount a private /run', this.programs.mount, [
-      '-t',
-      'tmpfs',
-      '-o',
-      'mode=755',
-      'tmpfs',
-      '/run',
-    ]);
+    const mountArgs = ['-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', '/run'];
+    await stage('mount a private /run', this.programs.mount, mountArgs);
     mkdirSync('/run/netns', { recursive: true });
     this.#keepResolverFile();
     await this.#all('create a VXLAN device', [

@@ -7,12 +7,9 @@ export function proxyTo(target: NetConnectOpts | (() => NetConnectOpts)): Server
   const server = createServer((from) => {
     const to = createConnection(typeof target === 'function' ? target() : target);
     from.pipe(to).pipe(from);
-    for (const [socket, other] of [
-      [from, to],
-      [to, from],
-    ] as const) {
-      socket.on('error', () => other.destroy());
-      socket.on('close', () => other.destroy());
+    for (const event of ['error', 'close']) {
+      from.on(event, () => to.destroy());
+      to.on(event, () => from.destroy());
     }
   });
   // Errors before listening are reported. Later, a connection that can't be accepted is ignored.

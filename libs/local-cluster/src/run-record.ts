@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { demandTrustedFile, readOwnFile, replaceFile, stateFolder } from '@skein/machine';
 import { ensurePrivateFolder } from './private-files';
@@ -30,13 +31,9 @@ export interface ProcessMark {
 
 /** Field 22 of /proc/<pid>/stat. Null if the process doesn't exist. */
 export function startTicksOf(pid: number): string | null {
-  try {
-    const stat = readOwnFile(`/proc/${pid}/stat`);
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return fields[0] === 'Z' ? null : (fields[19] ?? null);
-  } catch {
-    return null;
-  }
+  const stat = tryOr(() => readOwnFile(`/proc/${pid}/stat`), '');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return fields[0] === 'Z' ? null : (fields[19] ?? null);
 }
 
 export function isAlive(mark: ProcessMark): boolean {

@@ -33,19 +33,15 @@ import { writeNatsFiles } from './nats-configuration';
 import { netnsOfContainer, Network } from './network';
 import { ensurePrivateFolder } from './private-files';
 import { proxyTo } from './proxy';
-import { cgroupParentOf, processList, registryDir } from './service-list';
+import { cgroupParentOf, processList, registryDir, type ProcessListOptions } from './service-list';
 import { StoreChange } from './store-change';
 import { traceProxyPort } from './tracing';
 import { traceProxySocket } from './outside-proxy';
 
-export interface SupervisorConfig {
-  readonly layout: LocalLayout;
-  readonly home: string;
-  readonly dataDir: string;
+export interface SupervisorConfig extends Omit<ProcessListOptions, 'natsServer' | 'etcd'> {
   readonly programs: EnterPrograms & { ip: string; natsServer: string; etcd?: string };
   /** Restart crashed processes. The demo does that itself. */
   readonly restart: boolean;
-  readonly profileDir?: string | undefined;
 }
 
 /** Pause before a crashed process is restarted, in milliseconds. It grows if the process keeps crashing. */
@@ -90,10 +86,8 @@ export class Supervisor {
   }
 
   #specs(layout = this.#layout): readonly ProcessSpec[] {
-    const { home, dataDir, programs, profileDir } = this.config;
-    const { natsServer } = programs;
-    const files = { home, dataDir, natsServer, etcd: this.#etcd, profileDir };
-    return processList({ layout, ...files });
+    const { natsServer } = this.config.programs;
+    return processList({ ...this.config, layout, natsServer, etcd: this.#etcd });
   }
 
   #supervise(spec: ProcessSpec): ServiceProcess {
@@ -242,12 +236,10 @@ export class Supervisor {
     this.#restarts.set(name, (this.#restarts.get(name) ?? 0) + 1);
     const crashes = process.ranForMs > startedWellMs ? 1 : (this.#crashes.get(name) ?? 0) + 1;
     this.#crashes.set(name, crashes);
-    setTimeout(
-      () => {
-        if (!this.#stopping && process.wanted) process.start();
-      },
-      pauseMs(crashes, restartPauses),
-    );
+    const restart = (): void => {
+      if (!this.#stopping && process.wanted) process.start();
+    };
+    setTimeout(restart, pauseMs(crashes, restartPauses));
   }
 
   #handlers(): ControlHandlers {
@@ -293,13 +285,9 @@ export class Supervisor {
         writeFileSync(join(resolverDir, container), text);
       },
       run: (params) => this.#run(params),
-      interrupt: async ({ tag }) => {
-        this.#runs.get(tag)?.kill('SIGINT');
-      },
+      interrupt: async ({ tag }) => void this.#runs.get(tag)?.kill('SIGINT'),
       netnsList: async () => ({ names: this.#netns() }),
-      shutdown: async () => {
-        setImmediate(this.onShutdown);
-      },
+      shutdown: async () => void setImmediate(this.onShutdown),
     };
   }
 
@@ -315,15 +303,11 @@ export class Supervisor {
     const [command, ...args] =
       netns === undefined ? argv : enterCommand(this.config.programs, netns, container, argv);
     return new Promise((resolve) => {
-      const child = execFile(
-        command as string,
-        args,
-        { timeout: timeoutMs, maxBuffer: 4 << 20 },
-        (_error, stdout, stderr) => {
-          if (tag !== undefined) this.#runs.delete(tag);
-          resolve({ code: child.exitCode, signal: child.signalCode, stdout, stderr });
-        },
-      );
+      const limits = { timeout: timeoutMs, maxBuffer: 4 << 20 };
+      const child = execFile(command as string, args, limits, (_error, stdout, stderr) => {
+        if (tag !== undefined) this.#runs.delete(tag);
+        resolve({ code: child.exitCode, signal: child.signalCode, stdout, stderr });
+      });
       if (tag !== undefined) this.#runs.set(tag, child);
     });
   }

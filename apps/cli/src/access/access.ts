@@ -24,8 +24,7 @@ export async function remove({ api, out }: Session, name: string, options: Remov
   const plan = await send(true);
   const nothing = `${printableLine(name)} holds no token or device, and has created none. \`skein access list\` shows all names.`;
   if (dryRun || plan.removed.length === 0) {
-    out.show(plan, () => `${tableOf(out, plan.removed, nothing)}\n\n${remainingText(plan)}`);
-    return;
+    return out.show(plan, () => `${tableOf(out, plan.removed, nothing)}\n\n${remainingText(plan)}`);
   }
   if (!yes) out.note(tableOf(out, plan.removed, nothing));
   if (!(await demandConsent(`End all of these, to remove ${name}?`, yes))) return;

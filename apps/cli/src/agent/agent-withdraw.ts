@@ -10,15 +10,11 @@ import { stateDir } from '@skein/install';
 import { withdrawSocketName } from '@skein/machine';
 import { outputOf } from '../machine/programs';
 
-export interface WithdrawOptions {
-  readonly folder?: string;
-  readonly host?: boolean;
-}
-
 /** The stop of Docker or of the machine waits for this command. The agent needs up to 3 s for a host that does not answer. */
 const limitMs = 8_000;
 
-export async function withdraw({ folder = stateDir, host }: WithdrawOptions): Promise<void> {
+export async function withdraw(options: { folder?: string; host?: boolean }): Promise<void> {
+  const { folder = stateDir, host } = options;
   // The unit also stops together with Skein, and the containers go on running then.
   if (host === true && !(await isShuttingDown())) return;
   // The edge check fails from here on, and the host serves until its callers have turned elsewhere.

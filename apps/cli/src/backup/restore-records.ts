@@ -54,9 +54,7 @@ export function valuesBelow<Value>(records: Records, prefix: string): Value[] {
   return found.map(({ value }) => JSON.parse(value) as Value);
 }
 
-export const put = (key: string, value: object): Write => ({
-  type: 'put',
-  key,
-  value: JSON.stringify(value),
-});
+export function put(key: string, value: object): Write {
+  return { type: 'put', key, value: JSON.stringify(value) };
+}
 export const remove = (key: string): Write => ({ type: 'delete', key });

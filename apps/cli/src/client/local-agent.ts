@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { tryOr } from '@skein/basics';
 import type { LocalStatus } from '@skein/contracts';
 import { statusSocketName } from '@skein/machine';
@@ -17,12 +18,7 @@ const passingCodes: readonly unknown[] = ['unavailable', 'deadline_exceeded', 'u
 export async function askAgent(stateDir: string, limitMs = timeoutMs): Promise<LocalStatus | null> {
   const path = join(stateDir, statusSocketName);
   const socket = createConnection({ path, signal: AbortSignal.timeout(limitMs) });
-  try {
-    const parts = await socket.setEncoding('utf8').toArray();
-    return JSON.parse(parts.join('')) as LocalStatus;
-  } catch {
-    return null;
-  }
+  return json(socket).catch(() => null) as Promise<LocalStatus | null>;
 }
 
 export interface LoggedError {
@@ -70,16 +66,14 @@ export function lastError(log: string): LoggedError | undefined {
 }
 
 function errorIn(line: string): LoggedError[] {
-  try {
-    const { level, msg, code, err, reason, fault, remedy } = entrySchema.parse(JSON.parse(line));
-    const cause = err?.message ?? reason ?? fault ?? remedy;
-    if (cause === undefined) return [];
-    const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
-    const isRefused =
-      level === 'error' ? code !== undefined : code === 'host_conflict' || code === 'boot_replaced';
-    const isPassing = passingCodes.includes(err?.code ?? code);
-    return [{ text, isFinal: !isPassing && (level === 'fatal' || isRefused), isPassing }];
-  } catch {
-    return [];
-  }
+  const entry = tryOr(() => entrySchema.parse(JSON.parse(line)), undefined);
+  if (entry === undefined) return [];
+  const { level, msg, code, err, reason, fault, remedy } = entry;
+  const cause = err?.message ?? reason ?? fault ?? remedy;
+  if (cause === undefined) return [];
+  const text = `${msg}: ${cause}${code === undefined ? '' : ` (${code})`}`;
+  const isRefused =
+    level === 'error' ? code !== undefined : code === 'host_conflict' || code === 'boot_replaced';
+  const isPassing = passingCodes.includes(err?.code ?? code);
+  return [{ text, isFinal: !isPassing && (level === 'fatal' || isRefused), isPassing }];
 }

@@ -69,6 +69,7 @@ async function leaderView({ api, out }: Session): Promise<View> {
 function summary(cluster: ClusterStatus, quorum: string): string {
   const { leaderId, term, commitIndex, appliedIndex, lastIndex, epoch, protocolVersion } = cluster;
   const log = `last ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+  const { revision, compactRevision = 0 } = cluster;
   const size = storeText(cluster);
   const etcd = `external etcd, ${size ?? 'which shows its leader, log and size only to root'}`;
   return fields([
@@ -76,17 +77,13 @@ function summary(cluster: ClusterStatus, quorum: string): string {
     ['leader', `${leaderId ?? colors.red('none')}, term ${term}`],
     ['quorum', /no more|lost/.test(quorum) ? colors.yellow(quorum) : quorum],
     ['log', cluster.isPartial === true ? undefined : log],
-    ['revision', revisionText(cluster)],
+    ['revision', `${revision}${compactRevision > 0 ? `, compacted up to ${compactRevision}` : ''}`],
     ['store', cluster.store === 'etcd' ? etcd : size],
     ['epoch', epoch],
     ['protocol', protocolVersion],
     ['members', jointText(cluster.configuration)],
     ['alarms', alarmsText(cluster.alarms)],
   ]);
-}
-
-function revisionText({ revision, compactRevision = 0 }: ClusterStatus): string {
-  return compactRevision > 0 ? `${revision}, compacted up to ${compactRevision}` : `${revision}`;
 }
 
 type StoreSize = Pick<ClusterStatus, 'keys' | 'bytes' | 'quotaBytes'>;
@@ -107,11 +104,10 @@ function jointText(configuration: ClusterConfiguration | undefined): string | un
 function alarmsText(alarms: Alarm[] | undefined): string | undefined {
   if (alarms === undefined) return undefined;
   if (alarms.length === 0) return 'none';
-  return colors.red(alarms.map(alarmText).join(', '));
-}
-
-function alarmText({ alarm, replica }: Alarm): string {
-  return replica === undefined ? alarm : `${alarm} (${replica})`;
+  const texts = alarms.map(({ alarm, replica }) =>
+    replica === undefined ? alarm : `${alarm} (${replica})`,
+  );
+  return colors.red(texts.join(', '));
 }
 
 const memberRow = (member: MemberStatus): Row => ({
@@ -145,11 +141,7 @@ export interface AbsentReplica {
 }
 
 /** Errors that mean that a requested replica is not reachable or not a member. */
-const absentCodes: ReadonlySet<string> = new Set([
-  'unavailable',
-  'deadline_exceeded',
-  'member_not_found',
-]);
+const absentCodes: readonly string[] = ['unavailable', 'deadline_exceeded', 'member_not_found'];
 
 /** The status that each replica reports of itself. Works without a leader, if the gateway and NATS run. */
 async function localView(session: Session, named: string[] | undefined): Promise<View> {
@@ -160,7 +152,7 @@ async function localView(session: Session, named: string[] | undefined): Promise
       return await api.ask('/v1/cluster/replicas/{replica}', { replica: id });
     } catch (thrown) {
       const { code, message } = SkeinError.from(thrown);
-      if (!absentCodes.has(code)) throw thrown;
+      if (!absentCodes.includes(code)) throw thrown;
       return { replicaId: id, error: { code, message } };
     }
   });

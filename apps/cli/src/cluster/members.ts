@@ -1,6 +1,6 @@
 // skein cluster add, promote, demote, remove: changes the managers one at a time, and waits for the end of each step.
 
-import type { changeMembersContract, MemberStatus, ReplyOf } from '@skein/contracts';
+import type { changeMembersContract, ClusterStatus, MemberStatus, ReplyOf } from '@skein/contracts';
 import { SkeinError, undefinedIf } from '@skein/errors';
 import { counted } from '@skein/cli-output';
 import { NotYet, poll, within } from '../client/poll';
@@ -40,10 +40,7 @@ export async function add(session: Session, id: string, { promote: isToVote, wai
 }
 
 /** Instructions for the new manager's host. */
-function joinText(
-  id: string,
-  cluster: { readonly clusterId: string; readonly clusterName?: string | undefined },
-): string {
+function joinText(id: string, cluster: Pick<ClusterStatus, 'clusterId' | 'clusterName'>): string {
   return `${id} was added to ${cluster.clusterName ?? cluster.clusterId} as a learner. On its host, start it with an empty data directory:
 
   SKEIN_CLUSTER_ID=${cluster.clusterId} SKEIN_REPLICA_ID=${id} SKEIN_JOIN=1 SKEIN_VOTERS=${id} \\
@@ -60,10 +57,8 @@ export async function promote(session: Session, id: string, { wait }: { wait: nu
 }
 
 export async function demote({ api, out }: Session, id: string) {
-  const done = await out.progress(
-    `demoting ${id}`,
-    api.post('/v1/cluster/members/{member}:demote', {}, { member: id }),
-  );
+  const demotion = api.post('/v1/cluster/members/{member}:demote', {}, { member: id });
+  const done = await out.progress(`demoting ${id}`, demotion);
   out.show(done, () => `${id} is a learner; ${votersText(done)}`);
 }
 
@@ -102,17 +97,13 @@ function promoteWhenReady(session: Session, id: string, waitSeconds: number): Pr
     const seen = demandMember(members, id);
     bar.at(seen.matchIndex, lastIndex);
     if (seen.healthy && seen.lag <= 1_000) {
-      const promoted = await tryPromote(session, id);
+      const promoted = await api
+        .post('/v1/cluster/members/{member}:promote', {}, { member: id })
+        .catch(undefinedIf('learner_behind', 'change_in_progress', 'term_not_opened'));
       if (promoted !== undefined) return promoted;
     }
     return new NotYet(stillBehind(id, seen, waitSeconds));
   }).finally(() => bar.end());
-}
-
-function tryPromote({ api }: Session, id: string): Promise<Changed | undefined> {
-  return api
-    .post('/v1/cluster/members/{member}:promote', {}, { member: id })
-    .catch(undefinedIf('learner_behind', 'change_in_progress', 'term_not_opened'));
 }
 
 function demandMember(members: readonly MemberStatus[], id: string): MemberStatus {

@@ -20,12 +20,8 @@ export function quorumMargin(
   const sets = [known, configuration?.outgoing ?? []].filter((set) => set.length > 0);
   const alive = new Set(members.filter(counts).map(({ id }) => id));
   const margins = sets.map((set) => marginOf(set, alive));
-  return margins.reduce((least, each) => (each.spare < least.spare ? each : least), {
-    voters: 0,
-    needed: 0,
-    alive: 0,
-    spare: Infinity,
-  });
+  const none: Margin = { voters: 0, needed: 0, alive: 0, spare: Infinity };
+  return margins.reduce((least, each) => (each.spare < least.spare ? each : least), none);
 }
 
 export function marginText({ voters, needed, alive, spare }: Margin): string {

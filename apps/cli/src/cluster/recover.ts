@@ -82,6 +82,7 @@ export function isAhead(one: LogEnd, other: LogEnd): boolean {
 
 function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): string {
   const { voters } = chosen.configuration;
+  const undecided = counted(chosen.lastIndex - chosen.commitIndex, 'entry', 'entries');
   const facts = fields([
     ['replica', chosen.replicaId],
     ['store id', chosen.clusterId],
@@ -90,7 +91,7 @@ function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): str
     ['epoch', `${chosen.epoch} → ${chosen.nextEpoch}`],
     ['log', `last ${chosen.lastIndex} (term ${chosen.lastTerm}), committed ${chosen.commitIndex}`],
     ['revision', chosen.revision],
-    ['uncommitted', undecidedText(chosen)],
+    ['uncommitted', `${undecided} at the end of the log, will be kept`],
     ['connected to', chosen.heard.join(', ')],
     ['damaged', chosen.isRecovering ? 'log entries are missing' : undefined],
   ]);
@@ -107,10 +108,6 @@ function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): str
   const warning =
     'What was revoked, removed or closed last is open again if only the lost replicas had that change.';
   return `${facts}\n\n${out.tableOf(rows, 'no other members')}\n\n${warning}`;
-}
-
-function undecidedText({ lastIndex, commitIndex }: Preview): string {
-  return `${counted(lastIndex - commitIndex, 'entry', 'entries')} at the end of the log, will be kept`;
 }
 
 function leaderOf({ api }: Session, replica: string): Promise<ClusterStatus> {

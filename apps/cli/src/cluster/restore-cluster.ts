@@ -99,11 +99,8 @@ export async function restoreCluster(
     );
   }
   const replaced = replaceStore(setup, loaded, options.epoch, key);
-  const epoch = await steps.run(
-    'restoring the store',
-    replaced,
-    () => `Restored the store on ${hostId}`,
-  );
+  const done = (): string => `Restored the store on ${hostId}`;
+  const epoch = await steps.run('restoring the store', replaced, done);
   const missing = await out.progress('waiting for the other managers', untilVoters(others, epoch));
   const back = others.map(({ id }) => id).filter((id) => !missing.includes(id));
   if (back.length > 0) steps.done(`Copied it to ${back.join(', ')}`);
@@ -145,9 +142,8 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   const { hostId: id } = host;
   const address = listedAddressOf(host);
   const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
-  if (
-    !isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })
-  ) {
+  const publicKey = publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk'))));
+  if (!isKnown({ ...own, publicKey })) {
     const message = `The backup is of another cluster, or from before ${id} joined`;
     throw new SkeinError('invalid_request', message, {
       field: 'file',

@@ -51,11 +51,8 @@ export async function restore(out: Output, file: string, options: RestoreOptions
       : replicaTarget(options.dataDir, options, loaded);
   const epoch = await epochFor(target, loaded, options.epoch);
   // Each replica is restored separately, and all must get the same state. So the plan depends only on the backup.
-  const { writes, reopened } = planProtections(
-    loaded.header,
-    recordsOfBackup(loaded.store),
-    undefined,
-  );
+  const records = recordsOfBackup(loaded.store);
+  const { writes, reopened } = planProtections(loaded.header, records, undefined);
   const plan = {
     file,
     takenAt: loaded.header.takenAt,

@@ -59,10 +59,8 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
       // A manager behind NAT may not reach its own public address.
       const url = id === hostId ? own.url : `https://${hostAndPort(address, ports.gateway)}`;
       const gateway = new Api({ ...own, url }, 1);
-      return out.progress(
-        `checking ${id}`,
-        untilAnswered(() => gateway.get('/v1/managers')),
-      );
+      const answer = untilAnswered(() => gateway.get('/v1/managers'));
+      return out.progress(`checking ${id}`, answer);
     },
   });
   out.show({ warnings: steps.warnings }, () => `The new admin token is in ${managerFile}.`);

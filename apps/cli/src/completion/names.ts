@@ -83,12 +83,8 @@ export function nameQueryFor(program: Command, words: readonly string[]): NameQu
 const namesOfCommand = (command: Command): string[] => [command.name(), ...command.aliases()];
 
 export async function namesOf(api: Api, sought: NameQuery, withinMs: number): Promise<string[]> {
-  try {
-    const names = await ask(api, sought, withinMs);
-    return names.filter((name) => plainName.test(name));
-  } catch {
-    return [];
-  }
+  const names = await ask(api, sought, withinMs).catch(() => []);
+  return names.filter((name) => plainName.test(name));
 }
 
 async function ask(

@@ -2,6 +2,7 @@
 
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { tryOr } from '@skein/basics';
 import { type Output, parseDuration } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, putFile, readDescription } from '@skein/install';
@@ -20,10 +21,6 @@ import {
 import { otherTarget } from '../client/other-target';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
-
-interface AddOptions {
-  readonly replace?: boolean;
-}
 
 export async function exportLogin(
   { api }: Session,
@@ -46,7 +43,7 @@ export async function add(
   out: Output,
   typed: string,
   file: string | undefined,
-  options: AddOptions,
+  options: { readonly replace?: boolean },
 ) {
   const name = contextName(typed);
   if (!/^[a-z0-9][\w.-]{0,62}$/.test(name))
@@ -71,13 +68,10 @@ function readLogin(file = '-'): ClusterLogin {
     "expected the output of 'skein context export NAME --role ROLE', run on a manager";
   if (file === '-' && process.stdin.isTTY) throw invalidField('file', expected);
   const text = readText(file, 'file');
-  let login: unknown;
-  try {
-    // A login shell may greet before it.
-    login = JSON.parse(text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1));
-  } catch {
-    // JSON's own error would quote the token.
-  }
+  // A login shell may greet before it.
+  const json = text.slice(text.indexOf('{'), text.lastIndexOf('}') + 1);
+  // JSON's own error would quote the token.
+  const login: unknown = tryOr(() => JSON.parse(json), undefined);
   if (!isLogin(login)) throw invalidField('file', expected);
   const [first, ...others] = login.urls;
   const urls = [checkedUrl(first), ...others.map(checkedUrl)] as const;

@@ -53,11 +53,8 @@ export async function runDemo(options: DemoOptions): Promise<number> {
   try {
     cluster = await Promise.race([starting, interrupted.signal]);
     const startMs = performance.now() - started;
-    const stage = new Stage(
-      cluster,
-      findProgram('ping', options.home, options.path),
-      options.store,
-    );
+    const ping = findProgram('ping', options.home, options.path);
+    const stage = new Stage(cluster, ping, options.store);
     const steps = await Promise.race([runSteps(stage, progress), interrupted.signal]);
     const { processes } = await cluster.control.call('status', {});
     const report: DemoReport = {
@@ -179,13 +176,8 @@ async function runSteps(stage: Stage, progress: Progress): Promise<StepReport[]>
     } catch (error) {
       failed = true;
       const message = SkeinError.from(error).message;
-      reports.push({
-        id,
-        title,
-        outcome: 'failed',
-        durationMs: performance.now() - began,
-        error: message,
-      });
+      const durationMs = performance.now() - began;
+      reports.push({ id, title, outcome: 'failed', durationMs, error: message });
       task.fail(message);
     }
   }
@@ -204,11 +196,7 @@ async function stayUp(
   for (const command of ['network list', 'cluster status', 'host list'])
     progress.note(`  ${commandName()} ${command}`);
   const tick = setInterval(() => undefined, 60_000);
-  try {
-    await ended;
-  } finally {
-    clearInterval(tick);
-  }
+  await ended.finally(() => clearInterval(tick));
 }
 
 function printTarget(cluster: LocalCluster, progress: Progress): void {

@@ -84,10 +84,8 @@ export class Stage {
   ): Promise<Container> {
     const { netns } = await this.cluster.control.call('addContainer', { name });
     const endpoint = await this.attach({ host, name, sandbox: { netns }, ...more });
-    must(
-      (endpoint.faults ?? []).length === 0,
-      `attach of ${name}: ${endpoint.faults?.[0]?.message}`,
-    );
+    const [fault] = endpoint.faults ?? [];
+    must(fault === undefined, `attach of ${name}: ${fault?.message}`);
     await this.programmed(endpoint.behind, endpoint.revision);
     const container = {
       name,
@@ -180,17 +178,8 @@ export class Stage {
 
   async pingOnce(from: string, to: string, count = 1): Promise<PingCount> {
     const interval = count > 1 ? ['-i', '0.05'] : [];
-    const result = await this.run(
-      from,
-      this.ping,
-      '-c',
-      String(count),
-      '-W',
-      '10',
-      ...interval,
-      to,
-    );
-    return countOf(result);
+    const argv = [this.ping, '-c', String(count), '-W', '10', ...interval, to];
+    return countOf(await this.run(from, ...argv));
   }
 
   /** Resolves when the first ping is sent. `stop` returns the number of sent and answered pings. */

@@ -116,13 +116,9 @@ export async function attachMany(stage: Stage): Promise<Observation> {
     const missing = endpoints.filter((other) => other.host !== host && !rows.includes(other.mac));
     must(missing.length === 0, `${host} has no forwarding entry for ${missing.length} endpoints`);
   }
+  const perSecond = Math.round((manyCount * 1000) / tookMs);
   return {
     observed: `${manyCount} endpoints attached on 3 hosts in ${tookMs.toFixed(0)} ms: ${addresses.length} addresses, ${duplicates} duplicates, all programmed on every host`,
-    facts: {
-      attaches: manyCount,
-      tookMs,
-      duplicates,
-      perSecond: Math.round((manyCount * 1000) / tookMs),
-    },
+    facts: { attaches: manyCount, tookMs, duplicates, perSecond },
   };
 }

@@ -39,10 +39,8 @@ export async function killLeader(stage: Stage): Promise<Observation> {
 
 export async function killAgent(stage: Stage): Promise<Observation> {
   const b = stage.container('b');
-  must(
-    (await stage.addressOf('a', 'b')) === b.address,
-    'the name b had another address before the agent was killed',
-  );
+  const resolved = await stage.addressOf('a', 'b');
+  must(resolved === b.address, 'the name b had another address before the agent was killed');
   const pings = await stage.startPings('a', b.address, 'agent');
   const killed = performance.now();
   await stage.cluster.control.call('kill', { process: 'agent-h2' });
@@ -93,16 +91,8 @@ export async function repairRow(stage: Stage): Promise<Observation> {
   const row = await find();
   must(row !== null, `no forwarding entry for ${b.mac} on h1`);
   const before = await repairs();
-  const deleted = await stage.runIn(
-    netns,
-    'bridge',
-    'fdb',
-    'del',
-    b.mac,
-    'dev',
-    row.ifname ?? '',
-    'self',
-  );
+  const removal = ['bridge', 'fdb', 'del', b.mac, 'dev', row.ifname ?? '', 'self'];
+  const deleted = await stage.runIn(netns, ...removal);
   must(deleted.code === 0, `bridge fdb del: ${deleted.stderr.trim()}`);
   const started = performance.now();
   await stage.until('the entry is restored', find);
@@ -123,10 +113,8 @@ export async function repairRow(stage: Stage): Promise<Observation> {
 
 export async function refuseTaken(stage: Stage): Promise<Observation> {
   const b = stage.container('b');
-  const refusal = await stage.attach({ host: 'h3', name: 'other', addresses: [b.address] }).then(
-    () => null,
-    (thrown: unknown) => SkeinError.from(thrown),
-  );
+  const attaching = stage.attach({ host: 'h3', name: 'other', addresses: [b.address] });
+  const refusal = await attaching.then(() => null, SkeinError.from);
   must(refusal?.code === 'address_taken', `answered ${refusal?.code ?? 'with success'}`);
   const { code, message: detail, field, facts } = refusal;
   const { status, title } = errorCodes[code];
@@ -137,10 +125,8 @@ export async function refuseTaken(stage: Stage): Promise<Observation> {
 }
 
 export async function leave(stage: Stage): Promise<Observation> {
-  const network = 'web';
-  const endpoints = await stage.api.list('/v1/networks/{network}/endpoints', 'endpoints', {
-    network,
-  });
+  const route = '/v1/networks/{network}/endpoints';
+  const endpoints = await stage.api.list(route, 'endpoints', { network: 'web' });
   const started = performance.now();
   await Promise.all(endpoints.map(({ id }) => stage.detach(id)));
   const gone = await stage.until('the network is removed from all hosts', async () => {

@@ -27,9 +27,8 @@ function ufwRules(files: string): UfwRule[] {
       // The rules for the ports of one application have one number.
       const ofApp = [toApp === '-' ? port : toApp, to, fromApp === '-' ? fromPort : fromApp];
       const match = (direction === undefined ? fields : [...ofApp, source, direction]).join(' ');
-      if (!numbers.has(match)) numbers.set(match, numbers.size + 1);
       const rules = lines.filter((line) => /^-A ufw6?-user-input /.test(line)).map(iptablesRule);
-      const number = numbers.get(match) ?? 0;
+      const number = numbers.getOrInsert(match, numbers.size + 1);
       return { number, isIpv6: source.includes(':'), source, match, rules };
     });
 }

@@ -29,12 +29,8 @@ export async function watchList(
   const watched = new WatchedOutput(out.json);
   await look({ api, out: watched });
   const onEvent = (): void => due.abort();
-  const following = followEvents(api, {
-    signal,
-    isPatient: true,
-    onEvent,
-    onOpen: onEvent,
-  }).finally(stop);
+  const options = { signal, isPatient: true, onEvent, onOpen: onEvent };
+  const following = followEvents(api, options).finally(stop);
   // The error is thrown where this is awaited, after the last reading.
   following.catch(() => undefined);
   while (!signal.aborted) {

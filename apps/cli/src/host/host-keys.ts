@@ -21,10 +21,8 @@ export async function list({ api, out }: Session) {
 
 export async function rotate(session: Session, named: string[], options: { wait?: number }) {
   const { api, out } = session;
-  const { hosts } = await api.post(
-    '/v1/host-keys:rotate',
-    named.length > 0 ? { hosts: named } : {},
-  );
+  const body = named.length > 0 ? { hosts: named } : {};
+  const { hosts } = await api.post('/v1/host-keys:rotate', body);
   const keys = await follow(session, new Set(hosts), options.wait ?? defaultWaitSeconds);
   out.show({ keys }, () => {
     if (keys.length > 0) return `rotated ${counted(keys.length, 'key')}: ${hostNames(keys)}`;

@@ -47,12 +47,8 @@ export async function demote({ api, out }: Session, reference: string, options: 
   const { host } = started;
   const isDone = (own?: ManagerView): boolean =>
     own === undefined || (own.state === 'left' && !own.isUp);
-  const managers = await follow(
-    { api: withOthers(api, started.managers), out },
-    host,
-    options,
-    isDone,
-  );
+  const session = { api: withOthers(api, started.managers), out };
+  const managers = await follow(session, host, options, isDone);
   if (managers.some(({ id }) => id === host)) {
     out.note(
       `${host} is down, and deletes its secrets when it is back. If it is lost: skein host remove ${host}`,

@@ -43,7 +43,7 @@ export async function list({ api, out }: Session) {
 
 export async function show(session: Session, host: string) {
   const found = await session.api.get('/v1/hosts/{host}', { host });
-  const { faults = [] } = found;
+  const { faults = [], features } = found;
   const pathMtus = (found.pathMtus ?? []).map((path) => `${path.mtu} to ${path.host}`);
   await showWithProblems(session, found, { host: found.id }, () =>
     fields([
@@ -58,7 +58,7 @@ export async function show(session: Session, host: string) {
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', [found.underlayMtu, ...pathMtus].join(', ')],
       ['version', versionOf(found)],
-      ['features', featuresText(found)],
+      ['features', features?.length === 0 ? 'none' : features?.join(', ')],
       ...lackTexts(found).map((text): [string, string] => ['lacks', text]),
       ['own labels', labelsText(found.labels)],
       ['trusted labels', labelsText(found.trustedLabels)],
@@ -91,10 +91,6 @@ export async function update(
   );
 }
 
-function featuresText({ features }: HostView): string | undefined {
-  return features?.length === 0 ? 'none' : features?.join(', ');
-}
-
 /** Undefined if no frames were dropped. */
 export function droppedText(dropped: HostView['dropped']): string | undefined {
   const { spoofed = 0, strangers = 0 } = dropped ?? {};
@@ -116,8 +112,7 @@ export async function remove(
     for (const warning of await egressLosses(api, host)) warn(out, warning);
   if (options.dryRun === true) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
-    out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
-    return;
+    return out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
   }
   if (isAsked) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });

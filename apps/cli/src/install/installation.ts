@@ -134,11 +134,8 @@ export class Installation {
       told.add(thrown.message);
       throw thrown;
     };
-    const healthy = steps.out.progress(
-      'checking the health',
-      patiently(() => look().catch(tell)),
-    );
-    await healthy.catch((thrown: Error) => {
+    const healthy = patiently(() => look().catch(tell));
+    await steps.out.progress('checking the health', healthy).catch((thrown: Error) => {
       const hint = "Run 'skein doctor' on a manager. When the cause is gone, run this again.";
       const message = `The upgrade has stopped, because ${thrown.message}`;
       throw new SkeinError('unavailable', message, { facts: { hint } });

@@ -19,7 +19,8 @@ export function parseTransaction(bytes: Uint8Array, file: string | undefined): u
   } catch (cause) {
     const isEmpty = plainValue(decodeText(bytes)) === '';
     const reason = isEmpty ? 'it is empty' : (cause as Error).message;
-    throw new SkeinError('malformed_json', `Invalid JSON in ${nameOf(file)}: ${reason}`, { cause });
+    const source = file === undefined || file === '-' ? 'standard input' : `'${file}'`;
+    throw new SkeinError('malformed_json', `Invalid JSON in ${source}: ${reason}`, { cause });
   }
 }
 
@@ -43,10 +44,6 @@ function exampleOf([part, index]: readonly string[]): string {
     return `Examples of operations: ${examplePut}, ${exampleRange}, {"type":"delete","key":"k"}`;
   const whole = `"compare":[${exampleCompare}],"success":[${examplePut}],"failure":[${exampleRange}]`;
   return `Example of a transaction: {${whole}}`;
-}
-
-function nameOf(file: string | undefined): string {
-  return file === undefined || file === '-' ? 'standard input' : `'${file}'`;
 }
 
 /** Skein's own state. Services do not expect changes by users. */

@@ -49,11 +49,8 @@ export async function get({ api, out }: Session, key: string, options: GetOption
     if (found.more) out.note(partText(found));
     return;
   }
-  if (isOne)
-    return out.showData(
-      found,
-      found.kvs[0]?.value ?? `key not found at revision ${found.revision}`,
-    );
+  const missing = `key not found at revision ${found.revision}`;
+  if (isOne) return out.showData(found, found.kvs[0]?.value ?? missing);
   const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
   out.show(found, () => [
     out.table(['key', 'revision', 'version', 'lease', 'value'], rows, 'no keys found'),
@@ -95,16 +92,15 @@ export async function put(
   const reply = await api.post('/v1/kv/txn', { compare, success: [operation], failure });
   out.show(reply, () => {
     const [result] = reply.results;
-    if (!reply.succeeded)
-      return `not written: ${actualText(result?.type === 'range' ? result.kvs[0] : undefined)}`;
+    if (!reply.succeeded) {
+      const kv = result?.type === 'range' ? result.kvs[0] : undefined;
+      if (kv === undefined) return 'not written: the key does not exist';
+      return `not written: the key has revision ${kv.modRevision}`;
+    }
     const before = result?.type === 'put' ? result.previous : undefined;
     return `revision ${reply.revision}${before === undefined ? '' : `, previous value ${before.value}`}`;
   });
   if (reply.succeeded !== true) process.exitCode = 4;
-}
-
-function actualText(kv: KeyValue | undefined): string {
-  return kv === undefined ? 'the key does not exist' : `the key has revision ${kv.modRevision}`;
 }
 
 export interface DeleteOptions {
@@ -139,10 +135,8 @@ async function manyText(api: Session['api'], key: string, options: DeleteOptions
 /** Asks for confirmation before changes to Skein's own keys. */
 async function mayTouch(span: KeySpan, yes: boolean | undefined): Promise<boolean> {
   if (!hasOwnKeys(span)) return true;
-  return demandConsent(
-    `Keys under ${ownPrefix} are internal state of Skein. Change them anyway?`,
-    yes,
-  );
+  const question = `Keys under ${ownPrefix} are internal state of Skein. Change them anyway?`;
+  return demandConsent(question, yes);
 }
 
 export interface TransactionOptions {

@@ -178,10 +178,7 @@ export async function status(json: boolean): Promise<void> {
     runs.push({ ...record, processes, containers: seen?.containers ?? [] });
     cluster?.detach();
   }
-  if (json) {
-    stdout.line(JSON.stringify(runs, null, 2));
-    return;
-  }
+  if (json) return stdout.line(JSON.stringify(runs, null, 2));
   if (runs.length === 0) stdout.line(noClusterNote(commandName(home)));
   for (const run of runs) {
     stdout.line(`${run.name}  ${run.url}  data ${run.dataDir}`);

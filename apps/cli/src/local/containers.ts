@@ -44,10 +44,8 @@ export async function addContainer(options: {
     const { name, host, network } = options;
     const { containers } = await cluster.control.call('status', {});
     const { netns } = await cluster.control.call('addContainer', { name });
-    if (host === undefined || network === undefined) {
-      stdout.line(`container ${name}: ${netns}`);
-      return;
-    }
+    const created = `container ${name}: ${netns}`;
+    if (host === undefined || network === undefined) return stdout.line(created);
     const attached = await attach(cluster, { name, netns, host, network }).catch(
       async (error: unknown) => {
         const isNew = !containers.includes(name);
@@ -57,7 +55,7 @@ export async function addContainer(options: {
     );
     const { addresses, resolver } = attached;
     await cluster.control.call('setNameserver', { container: name, address: resolver });
-    stdout.line(`container ${name}: ${netns}`);
+    stdout.line(created);
     stdout.line(`attached to ${network} on ${host}: ${addresses.join(', ')}`);
   });
 }
@@ -104,11 +102,9 @@ async function attachedBySandbox(cluster: LocalCluster): Promise<Map<string, Att
     const endpoints = await api.list('/v1/networks/{network}/endpoints', 'endpoints', {
       network: network.name,
     });
-    for (const endpoint of endpoints) {
-      const { name, host, addresses, sandbox } = endpoint;
+    for (const { name, host, addresses, sandbox } of endpoints) {
       if (sandbox?.netns === undefined) continue;
-      const view = { network: network.name, name, host, addresses };
-      append(bySandbox, sandbox.netns, view);
+      append(bySandbox, sandbox.netns, { network: network.name, name, host, addresses });
     }
   }
   return bySandbox;
@@ -146,8 +142,7 @@ export async function removeContainer(options: { home: string; name: string }): 
         containers.length === 0
           ? 'there are no containers'
           : `known containers: ${containers.join(', ')}`;
-      const message = `Container '${name}' not found; ${there}`;
-      throw invalidOption('name', message);
+      throw invalidOption('name', `Container '${name}' not found; ${there}`);
     }
     await cluster.control.call('removeContainer', { name });
   });

@@ -62,9 +62,8 @@ export async function waitUntilUp(
     const error = await logged();
     askingMs = performance.now() - askedAtMs;
     if (error?.isFinal === true) throw notUp(error.text);
-    const { code, message, facts } = notUp(
-      status?.trouble ?? error?.text ?? 'the agent does not answer',
-    );
+    const cause = status?.trouble ?? error?.text ?? 'the agent does not answer';
+    const { code, message, facts } = notUp(cause);
     return new NotYet(new NotUpYet(code, message, { facts }));
   });
 }

@@ -147,8 +147,7 @@ export function connectionFault(
   { address: host, port }: Omit<Listener, 'name'>,
   from?: string,
 ): Promise<string | undefined> {
-  const own = from === undefined ? {} : { localAddress: from };
-  const socket = createConnection({ host, port, timeout: connectTimeoutMs, ...own });
+  const socket = createConnection({ host, port, timeout: connectTimeoutMs, localAddress: from });
   return new Promise<string | undefined>((resolve) => {
     socket.on('connect', () => resolve(undefined)).on('timeout', () => resolve('no answer'));
     socket.on('error', (error) => resolve(reasonOf(error)));

@@ -7,7 +7,8 @@ import { egressRouteText, leavesOutSenders, parseEgressRoute, routePrefixOf } fr
 import { egressGroupsOf, egressSentence, SelectorIndex, type EgressRoute } from '@skein/share';
 import type { Session } from '../framework/session';
 import { programmedText, warn } from '../output/texts';
-import { change, warnOfEgress } from './network';
+import { egressWarnings } from '../output/ways-out';
+import { change } from './network';
 
 interface AddOptions {
   readonly via?: string;
@@ -36,7 +37,7 @@ export async function add(session: Session, network: string, given: string, opti
   const text = `${prefix} ${route ? egressSentence(route) : `goes through ${options.via}`}`;
   session.out.show(made, () => `${text}, programmed ${programmedText(made.behind)}`);
   if (route === undefined) return;
-  await warnOfEgress(session, made);
+  for (const warning of await egressWarnings(session.api, made.name)) warn(session.out, warning);
   for (const warning of await unusedWarnings(session, made, prefix, route))
     warn(session.out, warning);
   if (route.source !== undefined)

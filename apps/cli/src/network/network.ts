@@ -10,7 +10,7 @@ import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
-import { egressWarnings, wayOutWarnings } from '../output/ways-out';
+import { wayOutWarnings } from '../output/ways-out';
 import { showWithProblems } from '../problem/shown-problems';
 
 export interface CreateOptions extends HostOptions {
@@ -132,10 +132,6 @@ export async function warnOfPolicy({ api, out }: Session, network: NetworkView):
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
     warn(out, warning);
-}
-
-export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
-  for (const warning of await egressWarnings(api, network.name)) warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {

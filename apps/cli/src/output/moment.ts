@@ -14,11 +14,8 @@ export function parseMoment(text: string, now: number): string {
   const ago = /^(\S+) ago$/.exec(wanted)?.[1];
   if (ago !== undefined) return new Date(now - parseDuration(ago, 'at')).toISOString();
   const clock = /^(\d{1,2}):(\d{2})(?::(\d{2}))?$/.exec(wanted);
-  if (clock !== null)
-    return latest(
-      clock.slice(1).map((part) => Number(part ?? 0)),
-      now,
-    );
+  const parts = clock?.slice(1).map((part) => Number(part ?? 0));
+  if (parts !== undefined) return latest(parts, now);
   const parsed = /^\d{4}-\d{2}-\d{2}/.test(wanted) ? new Date(wanted.replace(' ', 'T')) : undefined;
   if (parsed !== undefined && !Number.isNaN(parsed.getTime()) && isRealDate(wanted))
     return parsed.toISOString();

@@ -11,9 +11,6 @@ export function usageError(thrown: unknown): unknown {
   if (!isUsageFault(thrown)) return thrown;
   const [first = '', ...others] = thrown.message.split('\n');
   const field = /(?:option|argument) '(?:-\w, )?-*([\w-]+)/.exec(first)?.[1];
-  const suggestion = /^\((Did you mean .*)\)$/.exec(others.join(' ').trim())?.[1];
-  return new SkeinError('invalid_request', first.replace(/^error: /, ''), {
-    ...(field === undefined ? {} : { field }),
-    ...(suggestion === undefined ? {} : { facts: { hint: suggestion } }),
-  });
+  const hint = /^\((Did you mean .*)\)$/.exec(others.join(' ').trim())?.[1];
+  return new SkeinError('invalid_request', first.replace(/^error: /, ''), { field, hint });
 }

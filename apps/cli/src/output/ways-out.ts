@@ -18,7 +18,5 @@ export async function egressWarnings(api: Api, network: string): Promise<string[
 }
 
 function readWays(api: Api, network: string) {
-  return api
-    .get('/v1/networks/{network}/policy/ways-out', { network })
-    .catch((thrown: unknown) => SkeinError.from(thrown));
+  return api.get('/v1/networks/{network}/policy/ways-out', { network }).catch(SkeinError.from);
 }

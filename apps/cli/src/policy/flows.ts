@@ -78,7 +78,9 @@ async function follow(
   const print = (list: FlowList): void => {
     for (const flow of list.flows.toSorted((a, b) => a.lastAt - b.lastAt)) {
       if (flow.count === counts.get(flowKey(flow))) continue;
-      out.line(out.json ? JSON.stringify(flow) : flowLine(flow));
+      const seenAt = colors.dim(time(flow.lastAt) ?? '');
+      const line = `${seenAt}  ${flowText(flow)}  ${coloredVerdict(flow)}  ${flow.count} in all`;
+      out.line(out.json ? JSON.stringify(flow) : line);
     }
     // The flows of a host that did not answer are not new when it answers again.
     const kept = list.silent.length > 0 ? counts : [];
@@ -97,10 +99,6 @@ async function follow(
 
 function flowText(flow: Flow): string {
   return printableLine(`${peerText(flow.from)} → ${peerText(flow.to)} ${flowPortText(flow)}`);
-}
-
-function flowLine(flow: Flow): string {
-  return `${colors.dim(time(flow.lastAt) ?? '')}  ${flowText(flow)}  ${coloredVerdict(flow)}  ${flow.count} in all`;
 }
 
 export async function suggest({ api, out }: Session, network: string, query: { denied?: boolean }) {

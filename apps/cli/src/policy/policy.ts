@@ -10,6 +10,7 @@ import { invalidOption } from '../framework/invalid-field';
 import { causeText, warn } from '../output/texts';
 
 type Changed = ReplyOf<typeof changePolicyContract>;
+type NotedPolicy = Pick<Changed, 'network' | 'policy' | 'unmatched'> & Partial<Changed>;
 
 interface ChangeOptions {
   readonly dryRun?: boolean;
@@ -119,12 +120,7 @@ function summary(
     : `${at}, ${policy === 'deny' ? 'enforced' : 'audited'} on all hosts`;
 }
 
-function notesOf({
-  network,
-  policy,
-  unmatched,
-  added = [],
-}: Pick<Changed, 'network' | 'policy' | 'unmatched'> & Partial<Pick<Changed, 'added'>>): string[] {
+function notesOf({ network, policy, unmatched, added = [] }: NotedPolicy): string[] {
   const notes = unmatched.map((key) => {
     const dotted = /^service=([^,]+\.[a-z]+)$/.exec(key)?.[1];
     return `${key} matches no endpoint now${dotted ? `; for a domain name, write domain=${dotted}` : ''}`;

@@ -14,16 +14,13 @@ export async function list({ api, out }: Session) {
   ]);
   const present = new Set(problems.map(keyOf));
   const idle = mutes.filter((given) => !present.has(keyOf(given)));
-  const rows = problems.map((problem) => {
-    const { code, subject, since, detail } = problem;
-    return {
-      code,
-      subject,
-      state: stateText(problem),
-      since: time(since),
-      detail: printableLine(detail),
-    };
-  });
+  const rows = problems.map((problem) => ({
+    code: problem.code,
+    subject: problem.subject,
+    state: stateText(problem),
+    since: time(problem.since),
+    detail: printableLine(problem.detail),
+  }));
   for (const { code, subject } of idle)
     rows.push({ code, subject, state: 'muted', since: undefined, detail: 'not present now' });
   out.showTable({ problems, mutes }, rows, 'no problems');

@@ -101,10 +101,8 @@ export async function remove(out: Output, name: string, options: RemoveOptions):
     const ports = known.ports.filter((own) => !given.ports.includes(own));
     const next = networks.length === 0 ? [] : [{ ...known, networks, ports }];
     if (next.length === 0) await closePodman(known.uid);
-    await out.progress(
-      `removing ${user}`,
-      save([...before.filter((own) => own !== known), ...next]),
-    );
+    const others = before.filter((own) => own !== known);
+    await out.progress(`removing ${user}`, save([...others, ...next]));
     return next[0];
   });
   out.show({ user, networks: left?.networks ?? [], ports: left?.ports ?? [] }, () =>
@@ -115,15 +113,11 @@ export async function remove(out: Output, name: string, options: RemoveOptions):
 }
 
 function permissionsOf({ network = [], port = [] }: RemoveOptions) {
-  const items = (texts: string[]): string[] =>
-    texts
-      .flatMap((given) =>
-        plainValue(given)
-          .toLowerCase()
-          .split(/[,\s]+/),
-      )
-      .filter(Boolean);
-  return { networks: items(network), ports: items(port).map(Number) };
+  const words = (given: string): string[] =>
+    plainValue(given)
+      .toLowerCase()
+      .match(/[^,\s]+/g) ?? [];
+  return { networks: network.flatMap(words), ports: port.flatMap(words).map(Number) };
 }
 
 async function accountOf(name: string): Promise<Pick<Admission, 'user' | 'uid'>> {

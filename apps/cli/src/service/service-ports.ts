@@ -40,7 +40,6 @@ function changedText(service: string, changed: ReplyOf<typeof publishPortsContra
   const late = behind.length === 0 ? '' : `, ${colors.yellow('not yet on')} ${behind.join(', ')}`;
   // Hosts report the default routes of backends only after a port is published.
   const warnings = warningLines({ publishing: { ...changed, masqueraded: [] } });
-  return [`service ${service} publishes ${has} at revision ${revision}${late}`, ...warnings].join(
-    '\n',
-  );
+  const text = `service ${service} publishes ${has} at revision ${revision}${late}`;
+  return [text, ...warnings].join('\n');
 }

@@ -30,11 +30,8 @@ export async function tellCluster({ host, access }: HostSetup, dryRun: boolean):
       renewCredentialContract,
       { host: host.hostId, publicKey: publicKeyOf(seed) },
     );
-    const own = {
-      ...server,
-      credentials: { jwt: () => jwt, seed },
-      inboxPrefix: hostInboxPrefix(host.hostId),
-    };
+    const inboxPrefix = hostInboxPrefix(host.hostId);
+    const own = { ...server, credentials: { jwt: () => jwt, seed }, inboxPrefix };
     const request = { host: host.hostId, dryRun, bootId: bootId() };
     await Messenger.requestOnce(own, leaveHostContract, request);
   } catch (thrown) {

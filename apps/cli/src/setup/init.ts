@@ -196,7 +196,7 @@ async function setUpManager(
     const message = `This machine is already a worker of the cluster ${existing.host.clusterId}`;
     const hint = 'To give it another address, run: skein join --address ADDRESS';
     const isMove = options.address !== undefined && options.restore === undefined;
-    throw new SkeinError('already_set_up', message, isMove ? { facts: { hint } } : {});
+    throw new SkeinError('already_set_up', message, isMove ? { hint } : {});
   }
   const plan =
     existing === undefined

@@ -93,13 +93,9 @@ async function setUpMember(
   const existing = readSetup();
   const isUp = existing !== undefined && isInCluster(await askAgent(stateDir));
   const isCutOff = existing?.host.role === 'worker' && !isUp;
-  if (
-    existing !== undefined &&
-    token !== undefined &&
-    !isCutOff &&
-    !isOfOwnCluster(existing, token)
-  )
-    throw ofAnotherCluster(existing);
+
+  const hasBoth = existing !== undefined && token !== undefined;
+  if (hasBoth && !isCutOff && !isOfOwnCluster(existing, token)) throw ofAnotherCluster(existing);
   const placed = existing && { ...existing, host: await checkMove(steps, existing, options) };
   const isMove = placed !== undefined && hasMoved(existing!.host, placed.host);
   let setup = placed ?? (await check(steps, token!, options));
@@ -109,11 +105,7 @@ async function setUpMember(
   // Only a starting agent asks for a credential at once.
   if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
   if (existing !== undefined) setup = await moveHost({ ...setup, host: existing.host }, setup.host);
-  await setUpHost(
-    setup,
-    token === undefined ? {} : { joinToken: token.joinToken },
-    hostNeeds(steps),
-  );
+  await setUpHost(setup, { joinToken: token?.joinToken }, hostNeeds(steps));
   return { ...found, setup };
 }
 
@@ -195,11 +187,8 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const { seenAddress = address, hostsWithoutTunnel, needsTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
   const dnsName = dnsNameOf(options) || undefined;
-  await checkDnsName(
-    steps,
-    { hostId, address, managers, dnsName, publicAddress, isBehindNat: true },
-    true,
-  );
+  const place = { hostId, address, managers, dnsName, publicAddress, isBehindNat: true };
+  await checkDnsName(steps, place, true);
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
   if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
     throw checkFailed(
@@ -231,10 +220,8 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   for (const fault of (await out.progress('checking ports', reached)).flat()) steps.warn(fault);
   const probe = (probePorts: number[]) => api.post('/v1/enrolments', { ...request, probePorts });
   if (publicAddress === undefined) {
-    await out.progress(
-      'checking ports',
-      demandDatagrams(contact, [ports.gossip, ports.vxlan], probe),
-    );
+    const arrived = demandDatagrams(contact, [ports.gossip, ports.vxlan], probe);
+    await out.progress('checking ports', arrived);
   } else steps.done(`This machine is behind NAT, at ${publicAddress}`);
   for (const { network, route } of enrolment.overlaps) {
     steps.warn(

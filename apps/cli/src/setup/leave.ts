@@ -21,14 +21,13 @@ import { isCopyOfManager } from './move';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 
-export interface LeaveOptions {
-  readonly force?: boolean;
-  readonly yes?: boolean;
-}
-
 const answerMs = 5_000;
 
-export async function leave(out: Output, { force = false, yes }: LeaveOptions): Promise<void> {
+export async function leave(
+  out: Output,
+  options: { force?: boolean; yes?: boolean },
+): Promise<void> {
+  const { force = false, yes } = options;
   const steps = new Steps(out);
   demandRootAndSystemd();
   const needs = hostNeeds(steps);

@@ -15,19 +15,15 @@ export async function copy(session: Session, options: CopyOptions): Promise<void
     throw invalidOption('to', message);
   }
   const field = from === managers ? 'to' : 'from';
-  demandAddress(options[field], field);
+  try {
+    if (options[field] !== ownEtcd) parseEtcdAddress(options[field]);
+  } catch (thrown) {
+    throw invalidOption(field, `--${field}: ${(thrown as Error).message}`);
+  }
   if (field === 'to') {
     const { copyToEtcd } = await import('./to-etcd');
     return copyToEtcd(session, options);
   }
   const { copyToManagers } = await import('./to-managers');
   return copyToManagers(session, options);
-}
-
-function demandAddress(text: string, field: string): void {
-  try {
-    if (text !== ownEtcd) parseEtcdAddress(text);
-  } catch (thrown) {
-    throw invalidOption(field, `--${field}: ${(thrown as Error).message}`);
-  }
 }

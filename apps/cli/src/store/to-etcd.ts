@@ -59,13 +59,10 @@ class Move {
     await this.#write(first, false);
     const pausedAt = performance.now();
     const { quotaBytes, resume } = await this.#pause();
-    let last: StoreContent;
-    try {
-      last = await this.#copyRest();
-    } catch (thrown) {
+    const last = await this.#copyRest().catch(async (thrown: unknown) => {
       await resume();
       throw thrown;
-    }
+    });
     if (local !== undefined) {
       await out.progress('starting the services on etcd', local.useStore('etcd'));
       await this.session.api.get('/v1/cluster');

@@ -83,7 +83,10 @@ export class ClusterPoller {
         failure: null,
         cluster: this.#cluster(cluster, seenAt - this.#lastAt),
         hosts: hosts.map(hostView),
-        networks: networks.map((each) => this.#network(each)),
+        networks: networks.map(({ id, name, endpoints, hosts }): NetworkView => {
+          const usage = this.#usage.get(id);
+          return { name, endpoints, hosts: hosts.length, used: usage?.used, total: usage?.total };
+        }),
         problems:
           list?.problems.filter(({ isMuted, followsFrom }) => !isMuted && !followsFrom) ?? null,
       };
@@ -131,11 +134,6 @@ export class ClusterPoller {
     );
     const ids = new Set(networks.map(({ id }) => id));
     for (const id of this.#usage.keys()) if (!ids.has(id)) this.#usage.delete(id);
-  }
-
-  #network({ id, name, endpoints, hosts }: Network): NetworkView {
-    const usage = this.#usage.get(id);
-    return { name, endpoints, hosts: hosts.length, used: usage?.used, total: usage?.total };
   }
 }
 

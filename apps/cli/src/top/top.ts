@@ -16,10 +16,6 @@ import { eventLine } from '../events/events';
 import { invalidOption } from '../framework/invalid-field';
 import { pause } from '../framework/interrupt';
 
-export interface TopOptions {
-  readonly once?: boolean;
-}
-
 const everyMs = 1_000;
 /** Minimum interval, even with many events. */
 const minIntervalMs = 250;
@@ -32,7 +28,7 @@ const recentEvents = 20;
 const recentTimeoutMs = 10_000;
 const defaultSize = { columns: 100, rows: 40 };
 
-export async function top(session: Session, { once = false }: TopOptions) {
+export async function top(session: Session, { once = false }: { once?: boolean }) {
   if (once) return showOnce(session);
   if (session.out.json) return showLines(session);
   if (!stdout.isTerminal || !process.stdin.isTTY) {

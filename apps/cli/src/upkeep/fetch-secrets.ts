@@ -58,11 +58,9 @@ async function newestOf<Reply extends { readonly generation?: number }>(
     try {
       found.push(await fetch(gateway));
     } catch (thrown) {
-      const {
-        message,
-        facts: { faultCode },
-      } = SkeinError.from(thrown);
-      faults.push(`${id}: ${message}`);
+      const error = SkeinError.from(thrown);
+      const { faultCode } = error.facts;
+      faults.push(`${id}: ${error.message}`);
       if (faultCode !== undefined) facts = { faultCode };
     }
   };

@@ -59,7 +59,6 @@ const restMs = { world: 500, cluster: 2_000, raft: 700, hosts: 2_500, role: 2_00
 const detailsForMs = 10_000;
 
 export class Live {
-  readonly #client: GatewayClient;
   readonly #listeners = new Set<() => void>();
   readonly #interests: Interest[] = [];
   readonly #repeats = {
@@ -71,18 +70,9 @@ export class Live {
       () => this.#askCluster(),
       () => (this.#wants('raft') ? restMs.raft : restMs.cluster),
     ),
-    hosts: this.repeat(
-      () => this.#askHosts(),
-      () => restMs.hosts,
-    ),
-    role: this.repeat(
-      () => this.#askRole(),
-      () => restMs.role,
-    ),
-    details: this.repeat(
-      () => this.#askDetails(),
-      () => restMs.details,
-    ),
+    hosts: this.#repeatEvery(() => this.#askHosts(), restMs.hosts),
+    role: this.#repeatEvery(() => this.#askRole(), restMs.role),
+    details: this.#repeatEvery(() => this.#askDetails(), restMs.details),
   };
   /** By the stream or the repeated request that has failed. */
   readonly #failures = new Map<EventStream | Repeat, Failure>();
@@ -103,9 +93,7 @@ export class Live {
   #looseCount = 0;
   #closed = false;
 
-  constructor(client: GatewayClient) {
-    this.#client = client;
-  }
+  constructor(private readonly client: GatewayClient) {}
 
   readonly state = (): LiveState => this.#state;
 
@@ -142,6 +130,10 @@ export class Live {
     return () => void this.#interests.splice(this.#interests.indexOf(interest), 1);
   }
 
+  #repeatEvery(ask: () => Promise<unknown>, everyMs: number): Repeat {
+    return this.repeat(ask, () => everyMs);
+  }
+
   #wants(interest: Interest): boolean {
     return this.#interests.includes(interest);
   }
@@ -151,7 +143,7 @@ export class Live {
     if (this.#stream === undefined) return this.#begin();
     if (!this.#needsLists) return;
     this.#needsLists = false;
-    const lists = Promise.all([readHosts(this.#client), readNetworks(this.#client)]);
+    const lists = Promise.all([readHosts(this.client), readNetworks(this.client)]);
     const { world: before } = this.#state;
     const [hosts, networks] = await lists.catch((thrown: unknown) => {
       this.#needsLists = true;
@@ -169,10 +161,10 @@ export class Live {
   }
 
   async #begin(): Promise<void> {
-    const world = worldOf(await readSnapshot(this.#client));
+    const world = worldOf(await readSnapshot(this.client));
     if (this.#closed) return;
     this.#set({ world, isLoaded: true });
-    const stream: EventStream = new EventStream(this.#client, world.revision, {
+    const stream: EventStream = new EventStream(this.client, world.revision, {
       opened: () => this.#note(stream, undefined),
       heard: (events) => this.#heard(events),
       lost: (error) => {
@@ -199,7 +191,9 @@ export class Live {
     const kept = events.filter((event): event is HistoryEvent => event.revision !== undefined);
     const shown = events.map((event): Heard => {
       const at = event.at ?? Number(event.body['at'] ?? now);
-      const key = event.revision === undefined ? `~${(this.#looseCount += 1)}` : keyOf(event);
+      const { revision, position = 0 } = event;
+      const key =
+        revision === undefined ? `~${(this.#looseCount += 1)}` : `${revision}.${position}`;
       return { ...event, key, at };
     });
     const known = new Set(this.#state.heard.map(({ key }) => key));
@@ -224,8 +218,8 @@ export class Live {
   async #askHosts(): Promise<void> {
     if (!this.#wants('hosts')) return;
     const [hosts, reachability] = await Promise.all([
-      readHosts(this.#client),
-      this.#client.ask('/v1/reachability', {}, limitMs),
+      readHosts(this.client),
+      this.client.ask('/v1/reachability', {}, limitMs),
     ]);
     const world = withParts(this.#state.world, { hosts: hosts.items });
     this.#set({ world, reachability });
@@ -233,7 +227,7 @@ export class Live {
 
   async #askDetails(): Promise<void> {
     for (const network of [...this.#attachedAt.keys()]) {
-      const endpoints = await readEndpoints(this.#client, network);
+      const endpoints = await readEndpoints(this.client, network);
       this.#set({ world: withDetails(this.#state.world, endpoints) });
       if (Date.now() - (this.#attachedAt.get(network) ?? 0) > detailsForMs)
         this.#attachedAt.delete(network);
@@ -242,13 +236,13 @@ export class Live {
 
   /** Polled only until it is known, since the role of a token never changes. */
   async #askRole(): Promise<void> {
-    const { role } = await this.#client.ask('/v1/tokens/self', {}, limitMs);
+    const { role } = await this.client.ask('/v1/tokens/self', {}, limitMs);
     this.#set({ role });
     this.#repeats.role.close();
   }
 
   async #askCluster(): Promise<void> {
-    const status = await this.#client.ask('/v1/cluster', {}, limitMs).catch(noAnswer);
+    const status = await this.client.ask('/v1/cluster', {}, limitMs).catch(noAnswer);
     const at = Date.now();
     this.#see(status === null ? { kind: 'noLeader', at } : { kind: 'cluster', at, status });
     if (this.#wants('raft') || status === null) await this.#askReplicas();
@@ -257,7 +251,7 @@ export class Live {
   async #askReplicas(): Promise<void> {
     await Promise.all(
       this.#state.raft.managers.map(async ({ id }) => {
-        const status = await this.#client
+        const status = await this.client
           .ask('/v1/cluster/replicas/{replica}', { replica: id }, limitMs)
           .catch(noAnswer);
         this.#see({ kind: 'replica', at: Date.now(), id, status });
@@ -283,8 +277,4 @@ function noAnswer(thrown: unknown): null {
   const isFromGateway = facts['requestId'] !== undefined;
   if (!isFromGateway || isDenied(code) || code === 'overloaded') throw thrown;
   return null;
-}
-
-function keyOf({ revision, position }: Partial<HistoryEvent>): string {
-  return `${revision}.${position ?? 0}`;
 }

@@ -160,10 +160,8 @@ function arrange(count: number, boxes: readonly Size[], area: Size) {
   const rows = boxes.flatMap((box) =>
     upTo(Math.min(Math.max(1, count), 64)).map((columns) => inRows(count, box, columns)),
   );
-  const steps = Math.max(
-    0,
-    Math.floor((area.width * mostHeightPerWidth - area.height) / heightStep),
-  );
+  const spareHeight = area.width * mostHeightPerWidth - area.height;
+  const steps = Math.max(0, Math.floor(spareHeight / heightStep));
   const heights = upTo(steps + 1).map((step) => area.height + (step - 1) * heightStep);
   const best = [rings, rows].flatMap((kind) => {
     const sized = kind.map((each) => ({ each, size: extentOf(each) }));
@@ -174,10 +172,8 @@ function arrange(count: number, boxes: readonly Size[], area: Size) {
       return first === undefined ? [] : [{ ...first.each, height, zoom: zoomOf(first.size) }];
     });
   });
-  return (
-    best.find(({ zoom }) => zoom >= readableZoom) ??
-    best.reduce((a, b) => (b.zoom > a.zoom ? b : a))
-  );
+  const readable = best.find(({ zoom }) => zoom >= readableZoom);
+  return readable ?? best.reduce((a, b) => (b.zoom > a.zoom ? b : a));
 }
 
 function extentOf({ box, centers }: Arrangement): Size {

@@ -190,11 +190,9 @@ function leaderless(raft: Raft, at: number): Raft {
 }
 
 function sampled(raft: Raft, at: number, commitIndex: number | null): Sample[] {
-  const diskLatencyMs = Object.fromEntries(
-    commitIndex === null
-      ? []
-      : raft.managers.flatMap(({ id, diskLatencyMs: ms }) => (ms === undefined ? [] : [[id, ms]])),
-  ) as Record<string, number>;
+  const diskLatencyMs: Record<string, number> = {};
+  for (const { id, diskLatencyMs: ms } of commitIndex === null ? [] : raft.managers)
+    if (ms !== undefined) diskLatencyMs[id] = ms;
   return [...raft.samples, { at, commitIndex, diskLatencyMs }].slice(-maxSamples);
 }
 

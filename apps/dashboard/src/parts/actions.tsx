@@ -19,10 +19,7 @@ export function useActions(required: Role = 'operator'): Actions {
   return {
     mayChange: role !== undefined && includes(role, required),
     open: setAction,
-    dialog:
-      action === undefined ? null : (
-        <ActionDialog action={action} onClose={() => setAction(undefined)} />
-      ),
+    dialog: action && <ActionDialog action={action} onClose={() => setAction(undefined)} />,
   };
 }
 

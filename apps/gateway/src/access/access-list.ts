@@ -17,15 +17,13 @@ import {
   type AccessRemovalRequest,
   type HostIdentityRecord,
   type NatsCredentialRecord,
-  type Contract,
-  type ReplyOf,
-  type RequestOf,
 } from '@skein/contracts';
 import type { Store } from '@skein/store-client';
+import type { RouteContext } from '../routes/route';
 import { readManagers, readRecords } from '../stored-records';
 import { canEnd, entriesOf, findKept, labelOf, remainingOf } from './removal-plan';
 import type { TokenCache } from './token-cache';
-import { configuredAuthor, type Caller, type TokenGrant } from './tokens';
+import { configuredAuthor, type TokenGrant } from './tokens';
 
 export interface AccessListParts {
   readonly store: Store;
@@ -35,12 +33,7 @@ export interface AccessListParts {
 }
 
 /** The parts of a route's context that are needed here. */
-interface Asking {
-  readonly ask: <C extends Contract>(contract: C, body: RequestOf<C>) => Promise<ReplyOf<C>>;
-  readonly caller: Caller;
-  readonly requestId: string;
-  readonly newId: (index?: number) => string;
-}
+type Asking = Pick<RouteContext, 'ask' | 'caller' | 'requestId' | 'newId'>;
 
 /** The person may create more while the removal runs, but only until their tokens are revoked. */
 const maxRounds = 5;

@@ -26,11 +26,8 @@ export function demandManager(
   const isManager = entry?.state === 'joining' || entry?.state === 'active';
   // A worker's token for this id would replace the identity, but not the key in the list.
   const hasKey = identity !== undefined && identity.publicKey === entry?.publicKey;
-  if (
-    !isManager ||
-    !hasKey ||
-    !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
-  ) {
+  const text = secretsRequestText(request);
+  if (!isManager || !hasKey || !isSignedBy(identity.publicKey, text, signature)) {
     throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
       facts: { faultCode: 'not_promoted' },
     });

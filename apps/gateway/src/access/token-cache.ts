@@ -138,12 +138,8 @@ export class TokenCache {
     if (by.id !== undefined && by.isConfigured !== true) compare.push(exists(by.id));
     const success = [{ type: 'put', key, value: JSON.stringify(record) } as const];
     const { store } = this.parts;
-    const { succeeded, revision } = await commitAuthored(
-      store,
-      { compare, success },
-      {},
-      by.author,
-    );
+    const { author } = by;
+    const { succeeded, revision } = await commitAuthored(store, { compare, success }, {}, author);
     if (!succeeded) throw new SkeinError('unauthenticated', 'Token revoked');
     await this.#reached(revision);
     return { ...this.#view(record, undefined), token, revision };
@@ -174,11 +170,8 @@ export class TokenCache {
     const { store } = this.parts;
     const { succeeded, revision } = await commitAuthored(store, { compare, success }, {}, author);
     if (!succeeded) {
-      const facts = { token: id };
-      throw new SkeinError('token_not_found', `Token '${id}' not found`, {
-        field: 'token',
-        facts,
-      });
+      const details = { field: 'token', facts: { token: id } };
+      throw new SkeinError('token_not_found', `Token '${id}' not found`, details);
     }
     // This gateway refuses the token immediately, without waiting for the watch.
     this.#records.delete(id);
@@ -198,10 +191,8 @@ export class TokenCache {
         await this.parts.store.txn({ compare: [exists(id)], success: [put], failure: [] });
         this.#written.set(id, at);
       } catch (thrown) {
-        this.parts.warn(
-          { code: SkeinError.from(thrown).code },
-          'failed to save the last use of a token',
-        );
+        const { code } = SkeinError.from(thrown);
+        this.parts.warn({ code }, 'failed to save the last use of a token');
         return;
       }
     }

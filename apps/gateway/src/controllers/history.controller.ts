@@ -105,11 +105,8 @@ export class HistoryController {
     { params, query: { at, ...rest } }: Of<'address'> & Query<typeof addressQuery>,
     { ask }: RouteContext,
   ) {
-    return ask(addressHistoryContract, {
-      ...params,
-      ...rest,
-      ...(at === undefined ? {} : parseAt(at)),
-    });
+    const moment = at === undefined ? {} : parseAt(at);
+    return ask(addressHistoryContract, { ...params, ...rest, ...moment });
   }
 
   @Route('GET', '/v1/explain', {
@@ -190,11 +187,8 @@ export class HistoryController {
       return context.ask(eventsContract, { from: 0, ...query });
     return this.streams.open(context, ({ response, takeOver, requestId, tokenEnd }) => {
       const from = resumeRevision(context) ?? query.from;
-      return this.feed.stream(
-        response,
-        { from, prefix: query.prefix, by: query.by, requestId, tokenEnd },
-        takeOver,
-      );
+      const wanted = { from, prefix: query.prefix, by: query.by, requestId, tokenEnd };
+      return this.feed.stream(response, wanted, takeOver);
     });
   }
 }

@@ -4,7 +4,6 @@ import type {
   Chain,
   Destination,
   FastDevice,
-  Forwarding,
   ForwardingRow,
   KernelObject,
   Link,
@@ -34,8 +33,10 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
   switch (wanted.kind) {
     case 'sysctl':
       return inFields(wanted, like(wanted), ['value']);
-    case 'forwarding':
-      return ofForwarding(wanted, like(wanted));
+    case 'forwarding': {
+      const { isOn } = like(wanted);
+      return wanted.isOn === isOn ? null : unequal('forwarding', wanted.isOn, isOn);
+    }
     case 'link':
       return ofLink(wanted, like(wanted));
     case 'port':
@@ -180,10 +181,6 @@ function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | 
 /** Any route to its prefix stands in for one without a gateway. */
 function hasRoute(routes: readonly Destination[], { prefix, gateway }: Destination): boolean {
   return routes.some((to) => to.prefix === prefix && (!gateway || to.gateway === gateway));
-}
-
-function ofForwarding(wanted: Forwarding, found: Forwarding): Difference | null {
-  return wanted.isOn === found.isOn ? null : unequal('forwarding', wanted.isOn, found.isOn);
 }
 
 function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {

@@ -8,8 +8,6 @@ import { every } from '@skein/basics';
 import type { Needs } from './needs';
 import type { RuntimePlugin } from './runtime-plugin';
 
-export type DefaultRoutesOptions = Needs<'hostId' | 'time' | 'logger'>;
-
 const tickMs = 250;
 /** A runtime connects the other networks of a new container within this time. Its route is read at each tick meanwhile. */
 const youngMs = 5_000;
@@ -42,7 +40,7 @@ export class DefaultRoutes implements RuntimePlugin {
   #isShareNew = true;
   #cancel: (() => void) | undefined;
 
-  constructor(private readonly options: DefaultRoutesOptions) {}
+  constructor(private readonly options: Needs<'hostId' | 'time' | 'logger'>) {}
 
   connect(cluster: ClusterSide): void {
     this.#cluster = cluster;
@@ -103,29 +101,21 @@ export class DefaultRoutes implements RuntimePlugin {
 
   async #report(cluster: ClusterSide, endpoint: ShareEndpoint): Promise<void> {
     const { hostId: host, logger } = this.options;
-    const {
-      id: endpointId,
-      networkId: network,
-      sandbox,
-      mac,
-      defaultRoutes: known = [],
-    } = endpoint;
+    const { id: endpointId, networkId, sandbox, mac, defaultRoutes: known = [] } = endpoint;
     if (this.#reporting.has(endpointId)) return;
     this.#reporting.add(endpointId);
     try {
       const { defaultRoutes = known } = await routesField(
-        cluster.share().networks.find(({ id }) => id === network),
+        cluster.share().networks.find(({ id }) => id === networkId),
         sandbox?.netns,
         mac,
         endpoint.hostPorts !== undefined,
       );
       if (defaultRoutes.join() === known.join()) return;
-      await cluster.describe({ host, network, endpointId, defaultRoutes });
+      await cluster.describe({ host, network: networkId, endpointId, defaultRoutes });
     } catch (thrown) {
-      logger.debug(
-        { endpoint: endpointId, fault: String(thrown) },
-        'failed to report a default route',
-      );
+      const facts = { endpoint: endpointId, fault: String(thrown) };
+      logger.debug(facts, 'failed to report a default route');
     } finally {
       this.#reporting.delete(endpointId);
     }

@@ -2,12 +2,9 @@
 // but the kernel refuses the address when the agent tries to restore it. The endpoint then goes on without IPv6, until it is detached.
 
 import type { ClusterSide } from '@skein/agent';
-import type { AgentFault } from '@skein/contracts';
 import { every } from '@skein/basics';
 import type { Needs } from './needs';
 import type { RuntimePlugin } from './runtime-plugin';
-
-export type DisabledIpv6Options = Needs<'hostId' | 'time' | 'logger'>;
 
 const checkMs = 1_000;
 /** Until an endpoint is reported again, if its fault stays. */
@@ -20,7 +17,7 @@ export class DisabledIpv6 implements RuntimePlugin {
   readonly #reportedAt = new Map<string, number>();
   #cancel: (() => void) | undefined;
 
-  constructor(private readonly options: DisabledIpv6Options) {}
+  constructor(private readonly options: Needs<'hostId' | 'time' | 'logger'>) {}
 
   connect(cluster: ClusterSide): void {
     this.#cancel = every(this.options.time, checkMs, () => this.#check(cluster));
@@ -34,7 +31,8 @@ export class DisabledIpv6 implements RuntimePlugin {
     const { hostId: host, time, logger } = this.options;
     const now = time.monotonicMs();
     for (const [id, at] of this.#reportedAt) if (now - at >= repeatMs) this.#reportedAt.delete(id);
-    for (const endpointId of faults().flatMap(withoutIpv6)) {
+    for (const { endpointId, message } of faults()) {
+      if (endpointId === undefined || !refusal.test(message)) continue;
       const { networkId: network, addresses = [] } = committed(endpointId) ?? {};
       // Without another address the endpoint is cut off, and the fault says why.
       const hasIpv4 = addresses.some((address) => !address.includes(':'));
@@ -49,8 +47,4 @@ export class DisabledIpv6 implements RuntimePlugin {
       );
     }
   }
-}
-
-function withoutIpv6({ endpointId, message }: AgentFault): string[] {
-  return endpointId !== undefined && refusal.test(message) ? [endpointId] : [];
 }

@@ -69,10 +69,8 @@ export const signText = (seed: string, message: string): string =>
 
 /** False also for a malformed key or signature. */
 export function isSignedBy(publicKey: string, message: string, signature: string): boolean {
-  return tryOr(
-    () => fromPublic(publicKey).verify(bytes.encode(message), Buffer.from(signature, 'base64')),
-    false,
-  );
+  const signed = Buffer.from(signature, 'base64');
+  return tryOr(() => fromPublic(publicKey).verify(bytes.encode(message), signed), false);
 }
 
 const seedPrefixes = { operator: 'SO', account: 'SA', user: 'SU' } as const;

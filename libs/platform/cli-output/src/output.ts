@@ -33,11 +33,7 @@ export function joinLines(lines: Lines): string {
 }
 
 export class Output {
-  readonly json: boolean;
-
-  constructor(json: boolean) {
-    this.json = json;
-  }
+  constructor(readonly json: boolean) {}
 
   /** Prints the value as JSON with `--json`, otherwise the text from `render`. */
   show<T>(value: T, render: (value: T) => Lines): void {

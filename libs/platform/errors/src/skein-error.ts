@@ -14,6 +14,8 @@ export interface ErrorBody {
 export interface SkeinErrorOptions {
   readonly field?: string;
   readonly facts?: Readonly<Record<string, unknown>>;
+  /** What the user can do about it. It becomes the fact `hint`. */
+  readonly hint?: string;
   readonly cause?: unknown;
 }
 
@@ -27,7 +29,8 @@ export class SkeinError extends Error {
     this.name = 'SkeinError';
     this.code = code;
     this.field = options.field;
-    this.facts = options.facts ?? {};
+    const { facts = {}, hint } = options;
+    this.facts = hint === undefined ? facts : { ...facts, hint };
   }
 
   get retryable(): boolean {

@@ -31,11 +31,11 @@ export function AddressGrid(props: {
   const [path, setPath] = useState<readonly string[]>([]);
   const part = path.at(-1) ?? subnet.cidr;
   const map = useMemo(() => addressMap(subnet, part, holdings), [subnet, part, holdings]);
-  const label = (cell: Cell) => {
+  const cellOf = (cell: Cell): Shown => {
     const { endpointId, reservedAs, host } = cell.holding ?? {};
     const who = endpointId === undefined ? (reservedAs ?? '') : nameOf(endpointId);
     const by = who === '' ? '' : ` by ${who}${host === undefined ? '' : ` on ${host}`}`;
-    return `${cell.address} ${words[cell.state]}${by}`;
+    return { label: `${cell.address} ${words[cell.state]}${by}`, className: cell.state };
   };
   return (
     <div className="subnet">
@@ -62,7 +62,7 @@ export function AddressGrid(props: {
         count={map.kind === 'cells' ? map.cells.length : map.blocks.length}
         cell={(index) =>
           map.kind === 'cells'
-            ? cellOf(map.cells[index] as Cell, label)
+            ? cellOf(map.cells[index] as Cell)
             : blockOf(map.blocks[index] as Block)
         }
         onLook={(index) => map.kind === 'cells' && onLook?.(map.cells[index]?.address ?? '')}
@@ -78,10 +78,6 @@ interface Shown {
   readonly label: string;
   readonly className: string;
   readonly fill?: number;
-}
-
-function cellOf(cell: Cell, label: (cell: Cell) => string): Shown {
-  return { label: label(cell), className: cell.state };
 }
 
 function blockOf({ cidr, held, resting, size, fill }: Block): Shown {

@@ -129,11 +129,8 @@ export function readCall(text: string): CniCall {
   const { cniVersion: version, name, runtimeConfig = {}, prevResult: previous } = config;
   if (!versions.includes(version as (typeof versions)[number])) {
     const supported = `supported are ${versions.join(', ')}`;
-    throw new CniError(
-      cniCodes.unsupportedVersion,
-      `cniVersion ${version} is not supported`,
-      supported,
-    );
+    const message = `cniVersion ${version} is not supported`;
+    throw new CniError(cniCodes.unsupportedVersion, message, supported);
   }
   const known = commands.find((each) => each === command);
   if (known === undefined) throw badEnvironment('CNI_COMMAND');
@@ -272,8 +269,5 @@ export function addressesIn({ previous = {}, ifname, netns }: CniCall): string[]
   const own = interfaces.findIndex(({ name, sandbox }) => name === ifname && sandbox === netns);
   return ips
     .filter((each) => each.interface === own)
-    .map(({ address }) => {
-      const read = parsePrefixedAddress(address);
-      return read.ok ? address : '';
-    });
+    .map(({ address }) => (parsePrefixedAddress(address).ok ? address : ''));
 }

@@ -25,10 +25,7 @@ export async function demandReady(
     await cluster.findNetwork(network, limit);
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
-    throw new CniError(
-      networkErrors.has(code) ? cniCodes.notReady : cniCodes.cutOff,
-      message,
-      code,
-    );
+    const cniCode = networkErrors.has(code) ? cniCodes.notReady : cniCodes.cutOff;
+    throw new CniError(cniCode, message, code);
   }
 }

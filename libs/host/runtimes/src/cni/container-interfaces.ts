@@ -333,23 +333,15 @@ export class ContainerInterfaces {
   }
 }
 
-/** The registry's default name is made from the start of the id, which is the same for all containers of a configuration. */
-function defaultName(endpointId: string): string {
-  return `ep-${digest(endpointId, 12)}`;
-}
-
 /** Runtimes allow names that cannot be resolved. */
 function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases: string[] } {
-  const usable = (text: string): string[] => {
-    const { data } = newEndpointNameSchema.safeParse(text);
-    return data === undefined ? [] : [data];
-  };
-  const [own] = name === undefined ? [] : usable(name);
-  const others = new Set(aliases.flatMap(usable).filter((alias) => alias !== own));
-  return {
-    ...(own === undefined ? {} : { name: own }),
-    aliases: [...others].slice(0, maxAliases),
-  };
+  const usable = (text: unknown): string | undefined => newEndpointNameSchema.safeParse(text).data;
+  const own = usable(name);
+  const others = new Set(
+    aliases.flatMap((alias) => usable(alias) ?? []).filter((alias) => alias !== own),
+  );
+  const kept = [...others].slice(0, maxAliases);
+  return own === undefined ? { aliases: kept } : { name: own, aliases: kept };
 }
 
 /** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
@@ -374,6 +366,11 @@ export function interfaceDigest(containerId: string, ifname: string): string {
 
 export function interfaceDigestIn(endpointId: string): string {
   return endpointId.split('-')[2] ?? '';
+}
+
+/** The registry's default name is made from the start of the id, which is the same for all containers of a configuration. */
+function defaultName(endpointId: string): string {
+  return `ep-${digest(endpointId, 12)}`;
 }
 
 function idOf(key: InterfaceKey, callId: string): string {

@@ -19,12 +19,8 @@ export function hostPortsOf(
     const count = last?.count ?? 1;
     const isSameKind = last !== undefined && kindOf(last) === kindOf(next);
     if (isSameKind && next.port < last.port + count) continue;
-    if (
-      isSameKind &&
-      next.port === last.port + count &&
-      next.targetPort === last.targetPort + count
-    )
-      last.count = count + 1;
+    const isNextPort = isSameKind && next.port === last.port + count;
+    if (isNextPort && next.targetPort === last.targetPort + count) last.count = count + 1;
     else ranges.push(next);
   }
   if (ranges.length > maxHostPorts)
@@ -38,12 +34,8 @@ export function hostPortsOf(
   return ranges;
 }
 
-function singlePort({
-  hostPort: port,
-  containerPort: targetPort,
-  protocol: text,
-  hostAddress,
-}: PublishedPort): SharedPort {
+function singlePort(published: PublishedPort): SharedPort {
+  const { hostPort: port, containerPort: targetPort, protocol: text, hostAddress } = published;
   const protocol = text.toLowerCase();
   if (protocol !== 'tcp' && protocol !== 'udp')
     throw refusal(`${port}/${protocol}`, 'only TCP and UDP are supported');

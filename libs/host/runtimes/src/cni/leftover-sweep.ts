@@ -8,8 +8,6 @@ import { isNamespace } from '@skein/netlink';
 import { cniIdStart } from '@skein/share';
 import type { Needs } from '../needs';
 
-export type LeftoverSweepOptions = Needs<'endpoints' | 'time' | 'logger'>;
-
 /** How long an endpoint stays after its network namespace is gone. */
 const leftoverMs = 60_000;
 /** How long such a container may take to start again after a manager is back, as after a power cut. */
@@ -23,7 +21,7 @@ export class LeftoverSweep {
   #stoppedSince = new Map<string, number>();
   #cancel: (() => void) | undefined;
 
-  constructor(private readonly options: LeftoverSweepOptions) {}
+  constructor(private readonly options: Needs<'endpoints' | 'time' | 'logger'>) {}
 
   start(cluster: ClusterSide): void {
     this.#cancel = every(this.options.time, sweepMs, () => void this.#sweep(cluster));
@@ -55,7 +53,7 @@ export class LeftoverSweep {
         .flatMap(({ code, endpointId = [] }) => (code === 'sandbox_not_found' ? endpointId : [])),
     );
     for (const id of this.#lostSince.keys()) if (!lost.has(id)) this.#lostSince.delete(id);
-    for (const id of lost) if (!this.#lostSince.has(id)) this.#lostSince.set(id, now);
+    for (const id of lost) this.#lostSince.getOrInsert(id, now);
     for (const { id, networkId, sandbox } of await endpoints.list(cniIdStart)) {
       const lostForMs = now - (this.#lostSince.get(id) ?? now);
       if (lostForMs < leftoverMs && !isOfEndedProcess(sandbox?.netns ?? '')) continue;

@@ -42,6 +42,7 @@ const newNetworkSchema = networkSchema.extend({
   labels: z.record(z.string(), z.string()).nullish(),
 });
 type NewNetwork = z.output<typeof newNetworkSchema>;
+type Find = (network: string) => Promise<EnrolledNetwork>;
 
 export const portsSchema = z.object({
   host_ip: z.string().optional(),
@@ -68,10 +69,7 @@ const containerSchema = z.looseObject({
 });
 
 /** The network as Podman stores it. Its first container creates a Skein network that is missing. */
-export async function createdNetwork(
-  text: string,
-  find: (network: string) => Promise<EnrolledNetwork>,
-): Promise<object> {
+export async function createdNetwork(text: string, find: Find): Promise<object> {
   const network = parsed(newNetworkSchema, text);
   refuseUnsupported(network);
   // Podman would otherwise choose addresses itself, separately on each host.
@@ -89,10 +87,7 @@ export async function createdNetwork(
 }
 
 /** Whether it describes a network, instead of naming one that `skein network create` makes. */
-async function declares(
-  { name, labels, options }: NewNetwork,
-  find: (network: string) => Promise<EnrolledNetwork>,
-): Promise<boolean> {
+async function declares({ name, labels, options }: NewNetwork, find: Find): Promise<boolean> {
   const { network, ...others } = options ?? {};
   if (Object.keys(others).length > 0) return true;
   if (network !== undefined) return false;
@@ -132,10 +127,7 @@ export function declarationOfCall(text: string): Declaration | undefined {
 }
 
 /** The same for a rootless user, who can only use a network that root has created. */
-export async function existingNetwork(
-  text: string,
-  find: (network: string) => Promise<EnrolledNetwork>,
-): Promise<object> {
+export async function existingNetwork(text: string, find: Find): Promise<object> {
   const network = parsed(newNetworkSchema, text);
   const { network: named, net = named, ...others } = network.options ?? {};
   const found = await find(net ?? networkNameOf(network.name));
@@ -204,10 +196,8 @@ export function readContainer(
   netns: string,
   { isNew, isRootless }: { readonly isNew: boolean; readonly isRootless?: boolean },
 ): InterfaceSpec {
-  const { container_id, container_name, port_mappings, network, network_options } = parsed(
-    containerSchema,
-    text,
-  );
+  const call = parsed(containerSchema, text);
+  const { container_id, container_name, port_mappings, network, network_options } = call;
   const [option] = Object.keys(network_options.options ?? {});
   if (isNew && option !== undefined) {
     throw unsupported(

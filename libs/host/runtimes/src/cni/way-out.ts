@@ -12,12 +12,8 @@ export async function reportWayOut(
   { id: endpointId, networkId: network, mac }: CommittedEndpoint,
   { netns, ports }: { readonly netns: string; readonly ports: readonly PublishedPort[] },
 ): Promise<void> {
-  const { defaultRoutes = [] } = await routesField(
-    endpoints.network(network),
-    netns,
-    mac,
-    ports.length > 0,
-  );
+  const known = endpoints.network(network);
+  const { defaultRoutes = [] } = await routesField(known, netns, mac, ports.length > 0);
   if (defaultRoutes.length === 0) return;
   const { services = [], endpoints: all } = endpoints.side.share();
   const others = all.filter(

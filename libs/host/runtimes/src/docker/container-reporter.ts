@@ -284,14 +284,12 @@ export class ContainerReporter {
   ): void {
     const { pluginState, save } = this.options;
     const others = Networks.filter(({ EndpointID }) => this.#holdOf(EndpointID) === undefined);
+    const bridges = others.map(({ network }) => network);
     const settings = {
       dns: HostConfig.dns ?? [],
       hasOtherNetworks: others.length > 0,
       otherSubnets: others.flatMap(subnetsOf),
-      ownNames: namesOnBridges(
-        siblings,
-        others.map(({ network }) => network),
-      ),
+      ownNames: namesOnBridges(siblings, bridges),
     };
     for (const { EndpointID: engineId, NetworkID, network, Links, GwPriority = 0 } of Networks) {
       const hold = this.#holdOf(engineId);
@@ -348,10 +346,8 @@ export class ContainerReporter {
     const unusable = refused.map((text) => report('name_unusable', { place, name: text }));
     const subject = { network: network?.name, name: names.service ?? names.name };
     const problems = [...unusable, ...settingProblems(container, place)];
-    this.#problems.set(
-      hold.id,
-      problems.map((problem) => ({ ...problem, ...subject })),
-    );
+    const ofSubject = problems.map((problem) => ({ ...problem, ...subject }));
+    this.#problems.set(hold.id, ofSubject);
     const guests = network?.discovery === true ? await this.#readyGuestsOf(container) : [];
     const ignored = attachment.IPAMConfig?.LinkLocalIPs?.length ? ['--link-local-ip'] : [];
     if (network && !network.internal && !hold.isInternal)

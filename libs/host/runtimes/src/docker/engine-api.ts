@@ -155,10 +155,8 @@ export type ContainerSummary = z.output<typeof containerSummarySchema>;
 const summariesSchema = z.array(containerSummarySchema);
 
 /** The engine's ids of the container's endpoints. */
-export function engineIdsOf({
-  NetworkSettings: settings,
-}: Pick<ContainerSummary, 'NetworkSettings'>): string[] {
-  return (settings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
+export function engineIdsOf(container: Pick<ContainerSummary, 'NetworkSettings'>): string[] {
+  return (container.NetworkSettings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
 }
 
 /** The host's ports by those of the container, such as `80/tcp`. */
@@ -307,9 +305,8 @@ export class EngineApi {
     networkId: string,
     timeoutMs = callTimeoutMs,
   ): Promise<Map<string, string>> {
-    const found = await this.#call('GET', `/networks/${encodeURIComponent(networkId)}`, {
-      timeoutMs,
-    });
+    const path = `/networks/${encodeURIComponent(networkId)}`;
+    const found = await this.#call('GET', path, { timeoutMs });
     const endpoints = Object.values(membersSchema.parse(found).Containers ?? {});
     return new Map(endpoints.map(({ EndpointID, Name }) => [EndpointID, Name]));
   }

@@ -180,13 +180,9 @@ export class DockerBridge implements BridgeGuardSource, Part {
 
   #followStarts(): Promise<void> {
     const starting = [...this.#containers.values()].filter(({ wanted }) => isStarting(wanted));
+    const device = this.#device;
     return this.options.starts.follow(
-      starting.map(({ key, wanted: { path, exits } }) => ({
-        key,
-        path,
-        device: this.#device,
-        exits,
-      })),
+      starting.map(({ key, wanted: { path, exits } }) => ({ key, path, device, exits })),
     );
   }
 
@@ -282,15 +278,11 @@ export class DockerBridge implements BridgeGuardSource, Part {
     try {
       work();
     } catch (thrown) {
-      this.#warn(container, thrown);
+      const facts = { sandbox: container.key, fault: String(thrown) };
+      const level = facts.fault === container.fault ? 'debug' : 'warn';
+      this.options.logger.failed("route a container past Docker's bridge", facts, level);
+      container.fault = facts.fault;
     }
-  }
-
-  #warn(container: Container, thrown: unknown): void {
-    const facts = { sandbox: container.key, fault: String(thrown) };
-    const level = facts.fault === container.fault ? 'debug' : 'warn';
-    this.options.logger.failed("route a container past Docker's bridge", facts, level);
-    container.fault = facts.fault;
   }
 
   #forgetPorts(containers: readonly Container[]): void {

@@ -4,6 +4,7 @@
 
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
+import { succeeds } from '@skein/basics';
 import { SystemBridgeLinks, type WatchedSandbox } from './bridge-links';
 import type { Routed, StartingSandbox } from './start-router';
 
@@ -23,11 +24,8 @@ const slowLookEveryMs = 1_000;
 /** As `Nice=` in skein-agent.service. On Linux, each thread has a priority of its own. */
 const priority = -10;
 
-try {
-  setPriority(priority);
-} catch {
-  // Without the right to raise it, the thread keeps the agent's priority.
-}
+// Without the right to raise it, the thread keeps the agent's priority.
+succeeds(() => setPriority(priority));
 
 const links = new SystemBridgeLinks(workerData as string | undefined);
 const loading = links.load();
