@@ -16,7 +16,7 @@ const settingsOf = (root: string, name: string): Settings =>
 
 const unfit = (reason: string): SkeinError =>
   new SkeinError('invalid_request', `This host cannot be adopted: ${reason}`, {
-    facts: { hint: 'Nothing was changed here, and the cluster keeps working as it is.' },
+    hint: 'Nothing was changed here, and the cluster keeps working as it is.',
   });
 
 /** As this manager's settings name them. Empty on a worker. */

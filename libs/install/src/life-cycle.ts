@@ -45,7 +45,7 @@ const agentUnit = 'skein-agent.service';
 export function demandUnused(isManager: boolean, root = '/'): void {
   const has = (path: string): boolean => existsSync(join(root, path));
   const refusal = (message: string, hint: string) =>
-    new SkeinError('already_set_up', message, { facts: { hint } });
+    new SkeinError('already_set_up', message, { hint });
   if (readUnfinished(root) !== undefined) {
     throw refusal(
       "An earlier 'init', 'join' or 'leave' was interrupted",
@@ -134,7 +134,7 @@ export async function setUpHost(
         (cause: unknown) =>
           `The changes could not be undone: ${SkeinError.from(cause).message}. Remove the cause, and run 'skein leave --force'.`,
       );
-    throw new SkeinError(code, message, { facts: { hint: `${outcome} ${logHint}` } });
+    throw new SkeinError(code, message, { hint: `${outcome} ${logHint}` });
   }
 }
 

@@ -47,9 +47,7 @@ export async function withRenewedAuthority(
   // A run that was interrupted has left the issuer as the root.
   if (!isExpired && before.ca !== former.certificate) {
     const hint = 'To replace it, run: skein cluster rotate-secrets --all';
-    throw new SkeinError('invalid_request', 'The certificate authority has not expired', {
-      facts: { hint },
-    });
+    throw new SkeinError('invalid_request', 'The certificate authority has not expired', { hint });
   }
   const issuer = isExpired ? await signIssuerItself(former, nowMs) : former;
   const access = { ...before, ca: issuer.certificate };

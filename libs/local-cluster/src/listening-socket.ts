@@ -28,10 +28,7 @@ export async function bindSocket(
       throw new SkeinError(
         'unavailable',
         `Port ${port} on 127.0.0.1 is already in use by another program`,
-        {
-          cause,
-          facts: { hint: 'Choose another port, or none to get a free one.' },
-        },
+        { cause, hint: 'Choose another port, or none to get a free one.' },
       );
     }
     await listen(0);

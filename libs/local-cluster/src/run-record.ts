@@ -50,7 +50,7 @@ export function ensureRunsDir(home: string): void {
     const { code } = cause as NodeJS.ErrnoException;
     const isOwn = folder.startsWith(`${home}/`);
     throw new SkeinError('unavailable', `Cannot write to ${folder} (${code})`, {
-      facts: { hint: isOwn ? `Run it as the owner of ${home}.` : 'Set XDG_STATE_HOME.' },
+      hint: isOwn ? `Run it as the owner of ${home}.` : 'Set XDG_STATE_HOME.',
       cause,
     });
   }

@@ -41,7 +41,7 @@ export async function remove({ api, out }: Session, name: string, options: Remov
   const hint =
     'A device may reach the containers there until the agent reaches a manager. To be sure, shut the host down.';
   const message = `The removal of a device is not confirmed by ${hosts}`;
-  throw new SkeinError('deadline_exceeded', message, { facts: { hint } });
+  throw new SkeinError('deadline_exceeded', message, { hint });
 }
 
 function tableOf(out: Session['out'], entries: readonly AccessEntry[], empty: string): string {

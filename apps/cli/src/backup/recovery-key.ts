@@ -48,5 +48,5 @@ export async function demandOwnBackups(api: Api): Promise<void> {
   if (managers.length > 0 && (await api.get('/v1/cluster')).store !== 'etcd') return;
   const message = "Only managers of 'skein init' with a store of their own write backups";
   const hint = "Run 'skein cluster backup' from a timer, or back up the external etcd.";
-  throw new SkeinError('invalid_configuration', message, { facts: { hint } });
+  throw new SkeinError('invalid_configuration', message, { hint });
 }

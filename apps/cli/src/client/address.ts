@@ -86,7 +86,7 @@ export const isLoopback = (url: string): boolean =>
   /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
 
 const refusal = (message: string, hint: string): SkeinError =>
-  new SkeinError('invalid_request', message, { facts: { hint } });
+  new SkeinError('invalid_request', message, { hint });
 
 const twoClusters = (one: GatewayAddress, other: GatewayAddress): SkeinError =>
   refusal(
@@ -181,7 +181,7 @@ function readClientFile(path: string): GatewayAddress | undefined {
   } catch (cause) {
     if (isMissingFile(cause)) return undefined;
     throw new SkeinError('invalid_request', (cause as Error).message, {
-      facts: { hint: 'Correct the file or delete it, or set both SKEIN_URL and SKEIN_TOKEN.' },
+      hint: 'Correct the file or delete it, or set both SKEIN_URL and SKEIN_TOKEN.',
       cause,
     });
   }

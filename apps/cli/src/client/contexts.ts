@@ -79,5 +79,5 @@ export function findContext({ contexts }: Contexts, typed: string): Context {
     contexts.length === 0
       ? `Add it with 'skein context add ${contextName(typed)} FILE'.`
       : `The contexts are ${contexts.map(({ name }) => name).join(', ')}.`;
-  throw new SkeinError('invalid_request', `Context '${typed}' not found`, { facts: { hint } });
+  throw new SkeinError('invalid_request', `Context '${typed}' not found`, { hint });
 }

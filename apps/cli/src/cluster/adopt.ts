@@ -30,7 +30,7 @@ export async function adopt(out: Output, folder: string): Promise<void> {
   const setup = known ?? setupByHand(managersByHand());
   if (setup?.host.role !== 'manager') {
     throw new SkeinError('invalid_request', 'This machine is not a manager', {
-      facts: { hint: "Run it on a host that was set up with 'skein authority create --manager'." },
+      hint: "Run it on a host that was set up with 'skein authority create --manager'.",
     });
   }
   const { hostId, managers: first, clusterId } = setup.host;
@@ -70,6 +70,6 @@ async function demandHealthy(api: Api): Promise<void> {
   const ill = members.filter(({ healthy }) => !healthy).map(({ id }) => id);
   if (ill.length === 0) return;
   throw new SkeinError('unavailable', `Not healthy: ${ill.join(', ')}`, {
-    facts: { hint: 'Start all managers, and run the command again.' },
+    hint: 'Start all managers, and run the command again.',
   });
 }

@@ -40,9 +40,7 @@ export async function layout(
   const listed = await api.get('/v1/managers');
   if (listed.managers.length === 0) {
     throw new SkeinError('joining_disabled', 'The managers of this cluster were set up by hand', {
-      facts: {
-        hint: "They run a process for each service. To change that, first run 'skein cluster adopt FOLDER' on one of them, with the folder that has keys.json.",
-      },
+      hint: "They run a process for each service. To change that, first run 'skein cluster adopt FOLDER' on one of them, with the folder that has keys.json.",
     });
   }
   const change = (to: Layout) =>
@@ -118,7 +116,7 @@ async function untilSettled(
     const hint =
       "Managers with different layouts work together. Remove the cause, and run this command again. On a manager, see: journalctl -u 'skein*'";
     const message = `Timed out: ${reason}`;
-    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+    return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
   });
 }
 

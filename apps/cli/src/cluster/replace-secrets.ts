@@ -82,7 +82,7 @@ async function demandAllHosts(
   const leaveOut = `, or leave them out with --without ${[...without, ...ids].join(',')}`;
   const hint = `Start them, or remove each with 'skein host remove HOST'${ids.some(isManager) ? '' : leaveOut}.`;
   const message = `These hosts are down, and would be locked out: ${ids.join(', ')}`;
-  throw new SkeinError('host_not_up', message, { facts: { hint } });
+  throw new SkeinError('host_not_up', message, { hint });
 }
 
 async function demandLoaded(
@@ -114,7 +114,7 @@ async function retryAnyError(work: () => Promise<unknown>): Promise<void> {
       const hint =
         "The old secrets may still work. Remove the cause and run this command again, or leave a worker out with --without. On a host, see: journalctl -u 'skein*'";
       const { message } = thrown as Error;
-      return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+      return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
     }
   });
 }

@@ -92,7 +92,7 @@ export async function restoreCluster(
     if (final.kept.length > 0) {
       const message =
         'The store of this backup is full, so it cannot keep closed what is closed now';
-      throw new SkeinError('no_space', message, { facts: { hint: 'Use an earlier backup.' } });
+      throw new SkeinError('no_space', message, { hint: 'Use an earlier backup.' });
     }
     steps.warn(
       'The store is full, so containers that started after the backup lose their addresses',
@@ -147,7 +147,7 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
     const message = `The backup is of another cluster, or from before ${id} joined`;
     throw new SkeinError('invalid_request', message, {
       field: 'file',
-      facts: { hint: 'Restore it on a manager that was a host at that time.' },
+      hint: 'Restore it on a manager that was a host at that time.',
     });
   }
   const others = saved.filter((each) => each.id !== id);
@@ -189,7 +189,7 @@ async function statusIn(epoch: number) {
   if (cluster.epoch === epoch && cluster.leaderId !== null) return cluster;
   const hint =
     "See journalctl -u 'skein@*'. If other managers have a higher epoch, repeat with --epoch.";
-  throw new SkeinError('unavailable', 'The restored store does not answer', { facts: { hint } });
+  throw new SkeinError('unavailable', 'The restored store does not answer', { hint });
 }
 
 /** Waits until the managers are voters. Returns the ids of those that are not voters at the deadline. */

@@ -114,7 +114,7 @@ function localTarget(home: string): Target {
   if (!existsSync(path)) {
     throw new SkeinError('invalid_request', 'Local cluster not found; give a --data-dir', {
       field: 'data-dir',
-      facts: { hint: `Create a local cluster with ${commandName(home)} up.` },
+      hint: `Create a local cluster with ${commandName(home)} up.`,
     });
   }
   const layout = JSON.parse(readOwnFile(path)) as LocalLayout;

@@ -35,9 +35,7 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
   const setup = readSetup();
   if (setup?.manager === undefined) {
     throw new SkeinError('invalid_request', 'This machine is not a manager', {
-      facts: {
-        hint: "Run it on a manager. If the cluster was set up by hand, run 'skein authority create FOLDER --renew admin-token' with the options of its first run, copy the new gateway.env to each manager, and restart the gateways.",
-      },
+      hint: "Run it on a manager. If the cluster was set up by hand, run 'skein authority create FOLDER --renew admin-token' with the options of its first run, copy the new gateway.env to each manager, and restart the gateways.",
     });
   }
   if (options.all === true) return replaceAllSecrets(steps, options.without ?? []);
@@ -45,7 +43,7 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
     if (!isInterrupted(manager.secrets, savedList().rollout))
       return withNewAdminToken(manager.secrets, Date.now());
     throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
-      facts: { hint: 'Run this command with --all.' },
+      hint: 'Run this command with --all.',
     });
   });
   await managerNeeds.untilReady();
@@ -100,5 +98,5 @@ export async function updateManagers(
   if (faults.length === 0) return;
   const message = `The old admin token may still work on these managers:\n  ${faults.join('\n  ')}`;
   const hint = `The new token is in ${managerFile}. A manager fetches it within an hour of reaching another. To be sure, remove the cause and run this command again.`;
-  throw new SkeinError('unavailable', message, { facts: { hint } });
+  throw new SkeinError('unavailable', message, { hint });
 }

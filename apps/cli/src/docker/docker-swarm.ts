@@ -120,7 +120,7 @@ async function disablePlugin(socket: string): Promise<void> {
   const message = "Services still have containers with Skein's networks on this node";
   const hint =
     'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.';
-  throw new SkeinError('network_in_use', message, { facts: { hint } });
+  throw new SkeinError('network_in_use', message, { hint });
 }
 
 /**

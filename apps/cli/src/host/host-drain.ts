@@ -99,7 +99,7 @@ export async function undrain({ api, out }: Session, host: string): Promise<void
       if (!hasWaiting(now)) return now;
       const message = `${now.name} is no longer drained, but has not started all its containers yet`;
       const hint = `See skein host show ${now.name}, and journalctl -u skein-agent on that host.`;
-      return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+      return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
     });
   };
   const now = await out.progress('starting the containers that have waited', untilStarted());

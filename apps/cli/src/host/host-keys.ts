@@ -43,7 +43,7 @@ function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSeconds: 
     const message = `After ${waitSeconds} s, the old keys of ${hostNames(left)} are still accepted: ${detail}`;
     const hint =
       'The cluster keeps trying; see `skein host keys`. Both UDP ports of the tunnel must be open, and the agents must run.';
-    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+    return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
   }).finally(() => bar.end());
 }
 

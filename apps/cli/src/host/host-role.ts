@@ -82,14 +82,14 @@ async function follow(
     const own = managers.find(({ id }) => id === host);
     if (isDone(own)) return managers;
     if (own?.fault !== undefined && !own.isCurrent) {
-      throw new SkeinError('unavailable', `${host}: ${own.fault}`, { facts: { hint } });
+      throw new SkeinError('unavailable', `${host}: ${own.fault}`, { hint });
     }
     if (own?.waitsFor !== undefined && own.waitsFor !== shown) {
       shown = own.waitsFor;
       out.note(`${host}: waiting for ${shown}`);
     }
     const message = `Timed out after ${wait} s: ${host} waits for ${shown ?? 'its upkeep'}`;
-    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+    return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
   });
 }
 

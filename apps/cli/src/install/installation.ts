@@ -138,7 +138,7 @@ export class Installation {
     await steps.out.progress('checking the health', healthy).catch((thrown: Error) => {
       const hint = "Run 'skein doctor' on a manager. When the cause is gone, run this again.";
       const message = `The upgrade has stopped, because ${thrown.message}`;
-      throw new SkeinError('unavailable', message, { facts: { hint } });
+      throw new SkeinError('unavailable', message, { hint });
     });
   }
 

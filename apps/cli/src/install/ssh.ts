@@ -89,14 +89,14 @@ export class Ssh {
     if (!refusal.message.includes('password is required') || !canAsk()) {
       const hint =
         'Log in as root, or as a user who has sudo without `requiretty`. For a password, run this in a terminal.';
-      throw new SkeinError('forbidden', refusal.message, { facts: { hint } });
+      throw new SkeinError('forbidden', refusal.message, { hint });
     }
     this.#passwordLine = `${await stderr.askSecret(`Password for sudo on ${this.destination}: `)}\n`;
     this.#sudo = "sudo -k -S -p ''";
     await this.run('true').catch((cause: unknown) => {
       const message = `sudo on ${this.destination} has refused the password, or this user`;
-      const facts = { hint: 'Nothing was changed. Run the command again.' };
-      throw new SkeinError('forbidden', message, { cause, facts });
+      const hint = 'Nothing was changed. Run the command again.';
+      throw new SkeinError('forbidden', message, { cause, hint });
     });
   }
 
@@ -135,6 +135,6 @@ export class Ssh {
             shellCommand`Check that \`ssh ${destination}\` works.`,
           ]
         : [`A command has failed on ${destination}`, 'Remove the cause, and run this again.'];
-    return new SkeinError('unavailable', `${message}: ${reason}`, { facts: { hint } });
+    return new SkeinError('unavailable', `${message}: ${reason}`, { hint });
   }
 }

@@ -10,7 +10,7 @@ export async function loadLab(command: string): Promise<typeof labCommands> {
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw thrown;
     const message = `skein ${command} is not part of the installed package: it needs a clone`;
-    const facts = { hint: `Clone Skein's repository and run ./skein ${command} there.` };
-    throw new SkeinError('unavailable', message, { facts });
+    const hint = `Clone Skein's repository and run ./skein ${command} there.`;
+    throw new SkeinError('unavailable', message, { hint });
   }
 }

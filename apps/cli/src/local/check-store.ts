@@ -18,10 +18,7 @@ export async function checkStore(
   } catch (thrown) {
     const { code, message } = SkeinError.from(thrown);
     const hint = 'Check --store and the SKEIN_STORE_… settings; see docs/guides/etcd.md.';
-    throw new SkeinError(code, `Cannot use ${address}: ${message}`, {
-      field: 'store',
-      facts: { hint },
-    });
+    throw new SkeinError(code, `Cannot use ${address}: ${message}`, { field: 'store', hint });
   } finally {
     await store.close();
   }

@@ -71,5 +71,5 @@ export async function waitUntilUp(
 export function notUp(cause: string): SkeinError {
   const hint = `The agent keeps trying; its log: journalctl -u ${agentUnit}. To change an option, run this command again.`;
   const message = `The agent is installed, but its host is not up: ${cause}`;
-  return new SkeinError('unavailable', message, { facts: { hint } });
+  return new SkeinError('unavailable', message, { hint });
 }

@@ -114,8 +114,8 @@ export async function chooseAddress(usual: string | undefined, mayAsk: boolean):
   if (candidates.length === 1) return candidates[0]?.address ?? '';
   if (candidates.length === 0 || !mayAsk || !process.stdin.isTTY || !stderr.isTerminal) {
     const message = `Cannot choose the address at which other hosts reach this machine; it has ${listed(candidates)}`;
-    const facts = { hint: 'Give one with --address.' };
-    throw new SkeinError('invalid_request', message, { field: 'address', facts });
+    const hint = 'Give one with --address.';
+    throw new SkeinError('invalid_request', message, { field: 'address', hint });
   }
   for (const [at, each] of candidates.entries()) stderr.line(`  ${at + 1}  ${listed([each])}`);
   const answer = await stderr.ask('At which address do other hosts reach this machine? ');

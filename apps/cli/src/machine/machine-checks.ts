@@ -10,13 +10,13 @@ import { refusedRules } from './rule-checks';
 import type { Steps } from '../output/steps';
 
 export function checkFailed(message: string, hint: string): SkeinError {
-  return new SkeinError('host_check_failed', message, { facts: { hint } });
+  return new SkeinError('host_check_failed', message, { hint });
 }
 
 export function demandRootAndSystemd(): void {
   if (process.getuid?.() !== 0) {
-    const facts = { hint: 'Run it again with sudo.' };
-    throw new SkeinError('forbidden', 'This command must be run as root', { facts });
+    const hint = 'Run it again with sudo.';
+    throw new SkeinError('forbidden', 'This command must be run as root', { hint });
   }
   if (existsSync('/run/systemd/system')) return;
   throw checkFailed(

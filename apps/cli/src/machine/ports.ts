@@ -88,7 +88,7 @@ const useOf = ({ port, name }: PortHolder): string => `Port ${port} is in use by
 
 export function demandFreePort(name: Name, port: number, place: PortPlace, hint: string): void {
   const holder = holderOf(name, port, place);
-  if (holder !== undefined) throw new SkeinError('port_in_use', useOf(holder), { facts: { hint } });
+  if (holder !== undefined) throw new SkeinError('port_in_use', useOf(holder), { hint });
 }
 
 const ofClusterHint =

@@ -80,7 +80,7 @@ function readManager(root: string) {
   if (setup?.manager !== undefined) return { host: setup.host, secrets: setup.manager.secrets };
   const hint =
     "Run this as root on a manager. A local cluster, and one that was set up by hand, has 'people.creds' instead.";
-  throw new SkeinError('invalid_request', 'This machine is not a manager', { facts: { hint } });
+  throw new SkeinError('invalid_request', 'This machine is not a manager', { hint });
 }
 
 /** Replaces only a file that this command has written, and never one such as a service's credentials. */

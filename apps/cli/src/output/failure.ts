@@ -64,7 +64,7 @@ function explainedOnHost(error: SkeinError): SkeinError {
         'This host is a worker, and this command needs a manager or a context',
         "Run it where you ran 'skein install', or on a manager ('skein status' lists them). Or run 'skein context export NAME --role ROLE' there, and give its output to 'skein context add NAME' here.",
       ];
-  return new SkeinError(error.code, message, { facts: { hint } });
+  return new SkeinError(error.code, message, { hint });
 }
 
 /** Reads the hint from the reference page of errors. Returns undefined if that page is missing. */

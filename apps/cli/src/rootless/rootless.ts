@@ -93,8 +93,8 @@ export async function remove(out: Output, name: string, options: RemoveOptions):
     ];
     if (known === undefined || lacking.length > 0) {
       const what = known === undefined ? 'on this machine' : `for ${lacking.join(', ')}`;
-      const facts = { hint: '`skein rootless list` shows the permissions.' };
-      throw new SkeinError('invalid_request', `${user} has no permission ${what}`, { facts });
+      const hint = '`skein rootless list` shows the permissions.';
+      throw new SkeinError('invalid_request', `${user} has no permission ${what}`, { hint });
     }
     const isWhole = given.networks.length + given.ports.length === 0;
     const networks = known.networks.filter((own) => !isWhole && !given.networks.includes(own));
@@ -148,10 +148,8 @@ async function save(admissions: readonly Admission[]): Promise<void> {
   const socket = createConnection({ path, signal: AbortSignal.timeout(followWithinMs) });
   const answer = await text(socket).catch(String);
   if (answer === 'done') return;
-  const facts = {
-    hint: 'The agent follows the saved permissions when it runs: see `skein doctor`.',
-  };
+  const hint = 'The agent follows the saved permissions when it runs: see `skein doctor`.';
   throw new SkeinError('unavailable', `The agent has not confirmed the change: ${answer}`, {
-    facts,
+    hint,
   });
 }

@@ -27,7 +27,7 @@ const needsPodman = 'Rootless containers need Podman 5 or later with netavark';
 export async function openPodman({ user, uid }: Admission, networks: readonly string[]) {
   const refusal = (reason: string): SkeinError =>
     new SkeinError('host_check_failed', printableLine(reason).slice(0, 500), {
-      facts: { hint: 'Nothing has changed. Mend that, and run the command again.' },
+      hint: 'Nothing has changed. Mend that, and run the command again.',
     });
   if (!(await hasProgram('podman')))
     throw refusal(

@@ -58,8 +58,8 @@ async function bringUp(steps: Steps, setup: HostSetup, start: () => Promise<void
     const text = `Host ${hostId} is not up: ${cause}${more}`;
     // The second case is systemd's own start timeout, after which systemd starts the unit again.
     const isLate = thrown instanceof NotUpYet || message.includes('a timeout was exceeded');
-    if (isLate) throw new NotUpYet('unavailable', text, { facts: { hint: lateHint } });
-    throw new SkeinError('unavailable', text, { facts: { hint: logHint } });
+    if (isLate) throw new NotUpYet('unavailable', text, { hint: lateHint });
+    throw new SkeinError('unavailable', text, { hint: logHint });
   }
 }
 

@@ -127,7 +127,7 @@ const ofAnotherCluster = ({ host }: HostSetup): SkeinError =>
   new SkeinError(
     'already_set_up',
     `This machine is already a ${host.role} of another cluster, ${host.clusterId}`,
-    { facts: { hint: 'If that cluster has replaced its secrets since, create a new token.' } },
+    { hint: 'If that cluster has replaced its secrets since, create a new token.' },
   );
 
 /** Refreshes the setup of a worker that is not up. It may have been removed, or have missed new addresses, managers or secrets. */

@@ -44,9 +44,7 @@ export async function leave(
   const setup = readSetup();
   if (setup === undefined) {
     throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', {
-      facts: {
-        hint: "An agent from 'skein agent install' is removed with 'skein agent uninstall'.",
-      },
+      hint: "An agent from 'skein agent install' is removed with 'skein agent uninstall'.",
     });
   }
   const { hostId, role } = setup.host;
@@ -55,7 +53,7 @@ export async function leave(
   const rootKeys = join(configFolder, rootKeysName);
   if (existsSync(rootKeys) && !force) {
     throw new SkeinError('host_in_use', `Host ${hostId} still has the root keys of its cluster`, {
-      facts: { hint: `Move ${rootKeys} to a safe place, or add --force to delete it.` },
+      hint: `Move ${rootKeys} to a safe place, or add --force to delete it.`,
     });
   }
   const isCopy = await isCopyOfManager(setup);
@@ -90,5 +88,5 @@ function managerStays(hostId: string, isLast: boolean): SkeinError {
     ? 'To delete the cluster with all its networks, add --force.'
     : `First run: skein host demote ${hostId}`;
   const message = `Host ${hostId} is ${isLast ? 'the only' : 'a'} manager of its cluster`;
-  return new SkeinError('host_in_use', message, { facts: { hint } });
+  return new SkeinError('host_in_use', message, { hint });
 }

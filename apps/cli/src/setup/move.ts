@@ -136,7 +136,7 @@ export async function untilListed(
     if (addressIn(list) === wanted) return;
     const message = `The list of managers still has ${hostId} at ${addressIn(list)}`;
     const hint = 'Run the command again. The log: journalctl -u skein-upkeep';
-    throw new SkeinError('unavailable', message, { facts: { hint } });
+    throw new SkeinError('unavailable', message, { hint });
   });
   await steps.run('telling the cluster', listed, () => `The cluster knows ${hostId} at ${wanted}`);
 }

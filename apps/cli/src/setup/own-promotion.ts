@@ -14,7 +14,7 @@ export async function promoteOwnHost(hostId: string, folder = stateDir): Promise
   const refusalPath = join(folder, upkeepFiles.refusal);
   const failure = (reason: string) =>
     new SkeinError('unavailable', `Host ${hostId} has joined, but is not a manager: ${reason}`, {
-      facts: { hint: `Remove the cause, and run on a manager: skein host promote ${hostId}` },
+      hint: `Remove the cause, and run on a manager: skein host promote ${hostId}`,
     });
   rmSync(refusalPath, { force: true });
   putFile('/', { path: join(folder, upkeepFiles.wish), mode: 0o600, text: '' });

@@ -69,7 +69,7 @@ export function demandRestoredFrom(host: HostDescription, { trailer }: LoadedBac
   if (host.restoredFrom === trailer.sha256) return;
   const message = `This machine is already a manager of the cluster ${host.clusterId}`;
   const hint = 'To replace the data of that cluster, run: skein cluster restore FILE';
-  throw new SkeinError('already_set_up', message, { facts: { hint } });
+  throw new SkeinError('already_set_up', message, { hint });
 }
 
 export async function openBackup(
@@ -82,7 +82,7 @@ export async function openBackup(
     const hint =
       "Backups have them only if the cluster had a recovery key. Restore this one with 'skein cluster restore FILE' on a manager.";
     const message = 'This backup does not contain the keys of its cluster';
-    throw new SkeinError('invalid_request', message, { field: 'restore', facts: { hint } });
+    throw new SkeinError('invalid_request', message, { field: 'restore', hint });
   }
   const records = recordsOfBackup(loaded.store);
   const { writes, reopened } = planProtections(loaded.header, records, undefined, {
@@ -141,7 +141,7 @@ export async function restoreHost(
   const { setup, writes } = await restoredHost(opened, list, own, Date.now());
   if (!markRestored(store, [...ofProtections, ...writes])) {
     const message = 'The store of this backup is full, so it cannot take a new manager';
-    throw new SkeinError('no_space', message, { facts: { hint: 'Use an earlier backup.' } });
+    throw new SkeinError('no_space', message, { hint: 'Use an earlier backup.' });
   }
   const { hostId: replicaId } = place;
   const places = [{ replicaId, directory: consensusFolder }];

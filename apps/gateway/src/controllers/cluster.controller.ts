@@ -298,6 +298,6 @@ export class ClusterController {
         ? `Run: skein host promote ${id}`
         : `Run: skein host demote ${id}. If it is lost for good: skein host remove ${id}`;
     const message = 'In this cluster, the members of consensus follow the roles of the hosts';
-    throw new SkeinError('invalid_configuration', message, { facts: { hint } });
+    throw new SkeinError('invalid_configuration', message, { hint });
   }
 }

@@ -22,5 +22,5 @@ export function parseMute(given: Mute): Mute {
 
 function refuse(field: keyof Mute, message: string): never {
   const hint = "'skein problem list' shows the code and the subject of each problem.";
-  throw new SkeinError('invalid_request', message, { field, facts: { hint } });
+  throw new SkeinError('invalid_request', message, { field, hint });
 }
