@@ -38,9 +38,8 @@ export class ProblemFilter implements ExceptionFilter {
     const allowed = methodsOf(path);
     if (allowed.length === 0) return new SkeinError('route_not_found', `Path ${path} not found`);
     void reply.header('allow', allowed.join(', '));
-    return new SkeinError('method_not_allowed', `${path} only supports ${allowed.join(', ')}`, {
-      facts: { allowed },
-    });
+    const message = `${path} only supports ${allowed.join(', ')}`;
+    return new SkeinError('method_not_allowed', message, { facts: { allowed } });
   }
 }
 

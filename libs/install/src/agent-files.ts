@@ -79,10 +79,8 @@ export function unitText(
 ): string {
   for (const path of [home, node, natsServer]) {
     if (/^[\w./+@-]+$/.test(path)) continue;
-    throw new SkeinError(
-      'invalid_request',
-      `The path '${path}' contains characters that a systemd unit cannot use`,
-    );
+    const message = `The path '${path}' contains characters that a systemd unit cannot use`;
+    throw new SkeinError('invalid_request', message);
   }
   return template
     .replaceAll('/opt/skein/', `${home}/`)

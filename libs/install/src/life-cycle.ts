@@ -47,10 +47,8 @@ export function demandUnused(isManager: boolean, root = '/'): void {
   const refusal = (message: string, hint: string) =>
     new SkeinError('already_set_up', message, { hint });
   if (readUnfinished(root) !== undefined) {
-    throw refusal(
-      "An earlier 'init', 'join' or 'leave' was interrupted",
-      "Run 'skein leave' to remove what it has left.",
-    );
+    const message = "An earlier 'init', 'join' or 'leave' was interrupted";
+    throw refusal(message, "Run 'skein leave' to remove what it has left.");
   }
   const hasAgent = 'SKEIN_HOST_ID' in readAgentSettings(root);
   if (hasAgent || has(`${configFolder}/registry.creds`)) {
@@ -63,18 +61,14 @@ export function demandUnused(isManager: boolean, root = '/'): void {
   }
   const folder = [`${stateDir}/host.nk`, consensusFolder].find(has)?.replace('/host.nk', '');
   if (folder !== undefined) {
-    throw refusal(
-      `This machine has data of an earlier cluster in ${folder}`,
-      'Move that folder away, or delete it.',
-    );
+    const message = `This machine has data of an earlier cluster in ${folder}`;
+    throw refusal(message, 'Move that folder away, or delete it.');
   }
   const names = [rootKeysName, 'ca.pem', 'join.creds', ...(isManager ? managerOnlyNames : [])];
   const taken = names.map((name) => join(configFolder, name)).filter(has);
   if (taken.length > 0) {
-    throw refusal(
-      `Skein needs the names of these files for its own: ${taken.join(', ')}`,
-      'Rename them, or move them away.',
-    );
+    const message = `Skein needs the names of these files for its own: ${taken.join(', ')}`;
+    throw refusal(message, 'Rename them, or move them away.');
   }
 }
 

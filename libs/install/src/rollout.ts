@@ -63,11 +63,10 @@ export async function replaceSecrets(
     needs.done('All hosts are ready');
   }
   await needs.plan();
-  if (!isInterrupted(needs.readSecrets(), undefined))
-    throw new SkeinError(
-      'change_in_progress',
-      'The upkeep has changed the secrets meanwhile: try again',
-    );
+  if (!isInterrupted(needs.readSecrets(), undefined)) {
+    const message = 'The upkeep has changed the secrets meanwhile: try again';
+    throw new SkeinError('change_in_progress', message);
+  }
   await loadUpcoming();
   await needs.announce(finished());
 }

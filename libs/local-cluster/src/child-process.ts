@@ -136,9 +136,8 @@ export class ServiceProcess {
   #startError(how: string): SkeinError {
     const { name } = this.spec;
     const log = join(this.options.logDir, `${name}.log`);
-    return new SkeinError('unavailable', `${name} ${how}${lastWords(log)}; see ${log}`, {
-      facts: { process: name, log },
-    });
+    const message = `${name} ${how}${lastWords(log)}; see ${log}`;
+    return new SkeinError('unavailable', message, { facts: { process: name, log } });
   }
 
   /** Resolves when the process reports that it is ready. Rejects if it exits before. */

@@ -25,10 +25,8 @@ export async function hostsUp(
     if (up === count) return;
     if (performance.now() > deadline) {
       const why = typeof hosts === 'string' ? hosts : whyNotUp(hosts, count);
-      throw new SkeinError(
-        'unavailable',
-        `${up} of ${count} hosts came up in ${timeoutMs} ms: ${why}`,
-      );
+      const message = `${up} of ${count} hosts came up in ${timeoutMs} ms: ${why}`;
+      throw new SkeinError('unavailable', message);
     }
     signal?.throwIfAborted();
     await delay(50);

@@ -25,11 +25,9 @@ export async function bindSocket(
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw cause;
     if (requested !== undefined) {
-      throw new SkeinError(
-        'unavailable',
-        `Port ${port} on 127.0.0.1 is already in use by another program`,
-        { cause, hint: 'Choose another port, or none to get a free one.' },
-      );
+      const message = `Port ${port} on 127.0.0.1 is already in use by another program`;
+      const hint = 'Choose another port, or none to get a free one.';
+      throw new SkeinError('unavailable', message, { cause, hint });
     }
     await listen(0);
   }

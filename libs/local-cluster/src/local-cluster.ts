@@ -63,14 +63,12 @@ export class LocalCluster {
   /** If the start of a temporary cluster fails, only the logs named in the error are kept. */
   static async start(options: StartOptions): Promise<LocalCluster> {
     if (options.single === true && (options.hosts !== 1 || options.managers !== 1)) {
-      throw new SkeinError('invalid_request', '--single supports only one manager and one host', {
-        field: 'single',
-      });
+      const message = '--single supports only one manager and one host';
+      throw new SkeinError('invalid_request', message, { field: 'single' });
     }
     if (options.hosts < 1 || options.hosts > maxHosts) {
-      throw new SkeinError('invalid_request', `hosts: expected 1 to ${maxHosts}`, {
-        field: 'hosts',
-      });
+      const message = `hosts: expected 1 to ${maxHosts}`;
+      throw new SkeinError('invalid_request', message, { field: 'hosts' });
     }
     const dataDir = join(records.runsDir(options.home), options.name);
     refuseSecond(options, dataDir);

@@ -34,9 +34,8 @@ async function stage(
     return stdout;
   } catch (error) {
     const words = (error as { stderr?: string }).stderr?.trim() || (error as Error).message;
-    throw new SkeinError('unavailable', `Failed to ${step}: ${words}`, {
-      facts: { step, program, args },
-    });
+    const message = `Failed to ${step}: ${words}`;
+    throw new SkeinError('unavailable', message, { facts: { step, program, args } });
   }
 }
 

@@ -44,9 +44,8 @@ export function findProgram(program: Program, home: string, path: string): strin
     .map((dir) => join(dir, program))
     .find((candidate) => existsSync(candidate) && statSync(candidate).isFile());
   if (found === undefined) {
-    throw new SkeinError('unavailable', `${program} is not on PATH; ${remedyFor(program, home)}`, {
-      facts: { program },
-    });
+    const message = `${program} is not on PATH; ${remedyFor(program, home)}`;
+    throw new SkeinError('unavailable', message, { facts: { program } });
   }
   return found;
 }

@@ -49,10 +49,8 @@ export function ensureRunsDir(home: string): void {
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     const isOwn = folder.startsWith(`${home}/`);
-    throw new SkeinError('unavailable', `Cannot write to ${folder} (${code})`, {
-      hint: isOwn ? `Run it as the owner of ${home}.` : 'Set XDG_STATE_HOME.',
-      cause,
-    });
+    const hint = isOwn ? `Run it as the owner of ${home}.` : 'Set XDG_STATE_HOME.';
+    throw new SkeinError('unavailable', `Cannot write to ${folder} (${code})`, { hint, cause });
   }
   demandTrustedFile(folder);
 }

@@ -119,10 +119,8 @@ export class Supervisor {
     const { dataDir } = this.config;
     const layout = withManager(this.#layout, id);
     if (layout.managers.length > maxManagers) {
-      throw new SkeinError(
-        'invalid_request',
-        `A local cluster can have at most ${maxManagers} managers`,
-      );
+      const message = `A local cluster can have at most ${maxManagers} managers`;
+      throw new SkeinError('invalid_request', message);
     }
     // The folders of services are next to those of managers, so a manager can't use an existing name.
     if (layout !== this.#layout && existsSync(join(dataDir, id))) {

@@ -39,13 +39,8 @@ export function collectorOf(settings: TracingSettings): Collector {
     settings[own] === undefined ? [forAll, settings[forAll] ?? ''] : [own, settings[own]];
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== 'http:') {
-    throw new SkeinError(
-      'invalid_request',
-      `${name}: a local cluster sends traces to an address with http:// only`,
-      {
-        field: name,
-      },
-    );
+    const message = `${name}: a local cluster sends traces to an address with http:// only`;
+    throw new SkeinError('invalid_request', message, { field: name });
   }
   return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) || 80 };
 }

@@ -133,10 +133,8 @@ async function startAgent(): Promise<void> {
 export function uninstall(out: Output, { dryRun = false, root, purge }: UninstallOptions): void {
   const found = foundIn(root);
   if (found(manifestPath) === null) {
-    throw new SkeinError(
-      'agent_not_installed',
-      `No agent is installed on this machine: ${manifestPath} not found`,
-    );
+    const message = `No agent is installed on this machine: ${manifestPath} not found`;
+    throw new SkeinError('agent_not_installed', message);
   }
   const { remove, left } = planUninstall(readManifest(found), found);
   const isLive = root === '/';

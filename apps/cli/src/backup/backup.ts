@@ -94,10 +94,8 @@ async function receive(
     if (control.signal.reason instanceof SkeinError) throw control.signal.reason;
     const { code: reason } = thrown as { code?: string };
     const got = { received: reader.size, ...(reason === undefined ? {} : { reason }) };
-    throw new SkeinError('unavailable', 'Backup interrupted; the incomplete file was deleted', {
-      facts: got,
-      cause: thrown,
-    });
+    const message = 'Backup interrupted; the incomplete file was deleted';
+    throw new SkeinError('unavailable', message, { facts: got, cause: thrown });
   } finally {
     clearTimeout(stalled);
     bar.end();

@@ -47,10 +47,8 @@ export async function loadBackup(
     const bumpRevisionBy = least + Math.max(0, reached - header.revision);
     const store = loader.finish({ bumpRevisionBy, markCompacted: true });
     if (store.status.appliedIndex !== header.index) {
-      throw new SkeinError(
-        'backup_damaged',
-        'Backup file is damaged: its header does not match its content',
-      );
+      const message = 'Backup file is damaged: its header does not match its content';
+      throw new SkeinError('backup_damaged', message);
     }
     return { header, trailer, store };
   } catch (thrown) {
@@ -172,10 +170,8 @@ function asSkeinError(thrown: unknown, place: string): SkeinError {
   }
   const { code } = thrown as NodeJS.ErrnoException;
   if (code === 'ENOENT' || code === 'EACCES' || code === 'EISDIR') {
-    return new SkeinError('invalid_request', `Cannot read '${place}' (${code})`, {
-      field: 'file',
-      cause: thrown,
-    });
+    const message = `Cannot read '${place}' (${code})`;
+    return new SkeinError('invalid_request', message, { field: 'file', cause: thrown });
   }
   return SkeinError.from(thrown);
 }

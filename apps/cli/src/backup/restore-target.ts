@@ -58,10 +58,8 @@ export async function epochFor(
   const highest = Math.max(...known);
   if (wanted === undefined) return highest + 1;
   if (wanted > header.epoch && wanted >= highest) return wanted;
-  throw new SkeinError('invalid_request', `The epoch must be higher than ${highest}`, {
-    field: 'epoch',
-    facts: { highest },
-  });
+  const message = `The epoch must be higher than ${highest}`;
+  throw new SkeinError('invalid_request', message, { field: 'epoch', facts: { highest } });
 }
 
 export function keyBytes(file: string): Uint8Array {

@@ -60,22 +60,20 @@ export function findGateway(
   if (url === undefined) {
     if (chosen && file && !hasUrl(chosen, file.url)) throw twoClusters(chosen, file);
     // The file may have come with a cloned repository.
-    if (token !== undefined && !chosen && file && !isLoopback(file.url))
-      throw refusal(
-        `SKEIN_TOKEN is not sent to ${file.url}, from ${file.source}`,
-        'If the token is for that gateway, set SKEIN_URL to its address.',
-      );
+    if (token !== undefined && !chosen && file && !isLoopback(file.url)) {
+      const message = `SKEIN_TOKEN is not sent to ${file.url}, from ${file.source}`;
+      throw refusal(message, 'If the token is for that gateway, set SKEIN_URL to its address.');
+    }
     const found = chosen ?? file ?? { url: defaultUrl, token: undefined, source: 'default' };
     return { ...found, ...ca, token: token ?? found.token };
   }
   const place = { url, token, source: 'SKEIN_URL', ...ca };
   const saved = [chosen, file].find((address) => address && hasUrl(address, url));
   if (saved !== undefined) return { ca: saved.ca, ...place, token: token ?? saved.token };
-  if (name !== undefined)
-    throw refusal(
-      `SKEIN_URL is no gateway of context ${name}`,
-      'Unset SKEIN_URL or SKEIN_CONTEXT.',
-    );
+  if (name !== undefined) {
+    const message = `SKEIN_URL is no gateway of context ${name}`;
+    throw refusal(message, 'Unset SKEIN_URL or SKEIN_CONTEXT.');
+  }
   const other = chosen ?? file;
   return token === undefined && other?.token ? { ...place, tokenElsewhere: other.source } : place;
 }
@@ -180,9 +178,7 @@ function readClientFile(path: string): GatewayAddress | undefined {
     return { url: gatewayUrl(plainValue(url), path), token: given(token), source: path };
   } catch (cause) {
     if (isMissingFile(cause)) return undefined;
-    throw new SkeinError('invalid_request', (cause as Error).message, {
-      hint: 'Correct the file or delete it, or set both SKEIN_URL and SKEIN_TOKEN.',
-      cause,
-    });
+    const hint = 'Correct the file or delete it, or set both SKEIN_URL and SKEIN_TOKEN.';
+    throw new SkeinError('invalid_request', (cause as Error).message, { hint, cause });
   }
 }

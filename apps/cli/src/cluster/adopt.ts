@@ -29,9 +29,8 @@ export async function adopt(out: Output, folder: string): Promise<void> {
   const known = readSetup();
   const setup = known ?? setupByHand(managersByHand());
   if (setup?.host.role !== 'manager') {
-    throw new SkeinError('invalid_request', 'This machine is not a manager', {
-      hint: "Run it on a host that was set up with 'skein authority create --manager'.",
-    });
+    const hint = "Run it on a host that was set up with 'skein authority create --manager'.";
+    throw new SkeinError('invalid_request', 'This machine is not a manager', { hint });
   }
   const { hostId, managers: first, clusterId } = setup.host;
   if (known === undefined) {
@@ -69,7 +68,6 @@ async function demandHealthy(api: Api): Promise<void> {
   const { members } = await api.get('/v1/cluster');
   const ill = members.filter(({ healthy }) => !healthy).map(({ id }) => id);
   if (ill.length === 0) return;
-  throw new SkeinError('unavailable', `Not healthy: ${ill.join(', ')}`, {
-    hint: 'Start all managers, and run the command again.',
-  });
+  const hint = 'Start all managers, and run the command again.';
+  throw new SkeinError('unavailable', `Not healthy: ${ill.join(', ')}`, { hint });
 }

@@ -268,8 +268,6 @@ function secondsOf(watch: string | boolean): number {
   if (watch === true) return 1;
   const seconds = Number(watch);
   if (seconds > 0 && seconds <= 3_600) return seconds;
-  throw invalidOption(
-    'watch',
-    '--watch: expected seconds, more than 0 and at most 3600, such as 0.5',
-  );
+  const message = '--watch: expected seconds, more than 0 and at most 3600, such as 0.5';
+  throw invalidOption('watch', message);
 }

@@ -145,10 +145,8 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   const publicKey = publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk'))));
   if (!isKnown({ ...own, publicKey })) {
     const message = `The backup is of another cluster, or from before ${id} joined`;
-    throw new SkeinError('invalid_request', message, {
-      field: 'file',
-      hint: 'Restore it on a manager that was a host at that time.',
-    });
+    const hint = 'Restore it on a manager that was a host at that time.';
+    throw new SkeinError('invalid_request', message, { field: 'file', hint });
   }
   const others = saved.filter((each) => each.id !== id);
   const newer = others.filter((each) => !isKnown(each)).map((each) => each.id);

@@ -112,10 +112,9 @@ function localTarget(home: string): Target {
   const dataDir = join(runsDir(home), localName);
   const path = join(dataDir, 'layout.json');
   if (!existsSync(path)) {
-    throw new SkeinError('invalid_request', 'Local cluster not found; give a --data-dir', {
-      field: 'data-dir',
-      hint: `Create a local cluster with ${commandName(home)} up.`,
-    });
+    const message = 'Local cluster not found; give a --data-dir';
+    const hint = `Create a local cluster with ${commandName(home)} up.`;
+    throw new SkeinError('invalid_request', message, { field: 'data-dir', hint });
   }
   const layout = JSON.parse(readOwnFile(path)) as LocalLayout;
   return {

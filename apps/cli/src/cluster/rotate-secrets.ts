@@ -42,9 +42,8 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
   const secrets = await changeSecrets(({ manager }) => {
     if (!isInterrupted(manager.secrets, savedList().rollout))
       return withNewAdminToken(manager.secrets, Date.now());
-    throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
-      hint: 'Run this command with --all.',
-    });
+    const message = 'The replacement of all secrets is not finished';
+    throw new SkeinError('change_in_progress', message, { hint: 'Run this command with --all.' });
   });
   await managerNeeds.untilReady();
   const own = { ...managerGateway(), token: secrets.keys.adminToken };

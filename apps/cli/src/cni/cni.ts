@@ -23,10 +23,8 @@ export function installCni(out: Output, options: CniOptions): void {
   const network = plainValue(options.network);
   const name = plainValue(options.name ?? network);
   if (!/^[A-Za-z0-9][\w.-]*$/.test(name)) {
-    throw invalidField(
-      'name',
-      'must begin with a letter or digit and contain only letters, digits, _ . -',
-    );
+    const problem = 'must begin with a letter or digit and contain only letters, digits, _ . -';
+    throw invalidField('name', problem);
   }
   if (!/^\/[\w./-]+$/.test(calls)) throw invalidField('calls', 'must be an absolute path');
   const template = readOwnFile(join(homeFolder(), 'deploy/cni/skein'));

@@ -33,10 +33,8 @@ export async function createNetwork(stage: Stage): Promise<Observation> {
   stage.network = await stage.api.post('/v1/networks', { name: 'web' });
   const taking = await hostsWithNetwork(stage);
   const namespaces = await stage.networkNamespaces();
-  must(
-    taking.length === 0 && namespaces.length === 0,
-    `already present on hosts: ${taking} ${namespaces}`,
-  );
+  const message = `already present on hosts: ${taking} ${namespaces}`;
+  must(taking.length === 0 && namespaces.length === 0, message);
   const { vni, subnets } = stage.network;
   return {
     observed: `web: subnet ${subnets[0]?.cidr}, VNI ${vni}; not present on any host yet`,
@@ -57,10 +55,8 @@ export async function attachTwo(stage: Stage): Promise<Observation> {
   must(taking.join() === 'h1,h2', `hosts with the network: ${taking.join(', ') || 'none'}`);
   const namespaces = await stage.networkNamespaces();
   const { vni } = stage.web();
-  must(
-    namespaces.join() === `sk-h1-${vni},sk-h2-${vni}`,
-    `namespaces in the kernel: ${namespaces.join(', ') || 'none'}`,
-  );
+  const message = `namespaces in the kernel: ${namespaces.join(', ') || 'none'}`;
+  must(namespaces.join() === `sk-h1-${vni},sk-h2-${vni}`, message);
   return {
     observed: `a: ${a.address} on h1, b: ${b.address} on h2; attach took ${attachMs.toFixed(0)} ms, first ping answered ${(reachableMs - attachMs).toFixed(0)} ms later; h3 has no state of the network`,
     facts: { a: a.address, b: b.address, attachMs, reachableMs, hosts: taking },
@@ -106,10 +102,8 @@ export async function attachMany(stage: Stage): Promise<Observation> {
   const addresses = endpoints.flatMap((endpoint) => endpoint.addresses);
   const duplicates = addresses.length - new Set(addresses).size;
   stage.figures.duplicateAddresses = duplicates;
-  must(
-    addresses.length === manyCount && duplicates === 0,
-    `${addresses.length} addresses, ${duplicates} duplicates`,
-  );
+  const message = `${addresses.length} addresses, ${duplicates} duplicates`;
+  must(addresses.length === manyCount && duplicates === 0, message);
   for (const host of hosts) {
     const netns = `sk-${host}-${stage.web().vni}`;
     const { stdout: rows } = await stage.runIn(netns, 'bridge', 'fdb', 'show');

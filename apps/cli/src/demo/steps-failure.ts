@@ -164,10 +164,8 @@ export async function restartManagers(stage: Stage): Promise<Observation> {
     lost.length === 0,
     `${lost.length} of ${before.kvs.length} keys are lost or changed: ${lost[0]?.key}`,
   );
-  must(
-    after.revision >= before.revision,
-    `the revision went back from ${before.revision} to ${after.revision}`,
-  );
+  const message = `the revision went back from ${before.revision} to ${after.revision}`;
+  must(after.revision >= before.revision, message);
   return {
     observed: `all three killed with -9 and recovered from disk in ${backMs.toFixed(0)} ms; all ${before.kvs.length} keys unchanged, revision ${before.revision} → ${after.revision}`,
     facts: {

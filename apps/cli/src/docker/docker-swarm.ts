@@ -77,10 +77,8 @@ export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions):
 async function ask(socket: string, method: string, path: string, also?: number) {
   const answer = await askEngine(socket, method, path);
   if (answer.status < 300 || answer.status === also) return answer;
-  throw new SkeinError(
-    'unavailable',
-    `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`,
-  );
+  const message = `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`;
+  throw new SkeinError('unavailable', message);
 }
 
 async function createPlugin(socket: string): Promise<void> {

@@ -70,9 +70,8 @@ function stillBusy(host: string, backends: HostBackends, limitMs: number): Skein
       ? `${host} still has ${counted(connections, 'open connection')}: ${busy.join(', ')}`
       : `these hosts may still send connections to ${host}: ${behind.join(', ')}`;
   const hint = `The host stays drained. Repeat the command to wait longer, or go on: clients that keep idle connections must then open new ones.`;
-  return new SkeinError('deadline_exceeded', `After ${formatDuration(limitMs)}, ${what}`, {
-    facts: { connections, hint },
-  });
+  const message = `After ${formatDuration(limitMs)}, ${what}`;
+  return new SkeinError('deadline_exceeded', message, { facts: { connections, hint } });
 }
 
 function drainedText(host: string, { serving, withdrawn }: HostBackends): Lines {

@@ -55,8 +55,6 @@ export async function revoke({ api, out }: Session, typed: string) {
   const named = usable.map(({ id, host }) => ({ id, name: host }));
   const id = idOfToken(typed, named);
   const gone = await api.delete('/v1/join-tokens/{token}', { token: id });
-  out.show(
-    gone,
-    () => `join token ${id} revoked; hosts that have joined with it stay in the cluster`,
-  );
+  const text = `join token ${id} revoked; hosts that have joined with it stay in the cluster`;
+  out.show(gone, () => text);
 }

@@ -85,10 +85,8 @@ export async function update(
   if (Object.keys(trustedLabels).length === 0)
     throw new SkeinError('invalid_request', 'Nothing to change: use --label or --remove-label');
   const done = await api.patch('/v1/hosts/{host}', { trustedLabels }, { host });
-  out.show(
-    done,
-    () => `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`,
-  );
+  const text = `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`;
+  out.show(done, () => text);
 }
 
 /** Undefined if no frames were dropped. */
@@ -125,11 +123,10 @@ export async function remove(
   if (!(await demandConsent(question, options.yes))) return;
   const gone = await api.delete('/v1/hosts/{host}', { host });
   out.show(gone, () => `host ${host} and ${counted(gone.releasedEndpoints, 'endpoint')} removed`);
-  if (gone.devices)
-    warn(
-      out,
-      `these devices entered through ${host}, and are removed too: ${gone.devices.join(', ')}. Add each again with \`skein device add\`, and give it the new file`,
-    );
+  if (gone.devices) {
+    const warning = `these devices entered through ${host}, and are removed too: ${gone.devices.join(', ')}. Add each again with \`skein device add\`, and give it the new file`;
+    warn(out, warning);
+  }
   if (gone.hasSecrets)
     warn(out, `${host} ${managerAdvice.removed}: skein cluster rotate-secrets --all`);
 }

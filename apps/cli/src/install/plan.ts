@@ -115,10 +115,8 @@ export function planFor(situation: Situation): Plan {
     (other) => !managers.has(other.name) && allReach(other, addressOf(other)),
   );
   if (situation.managers !== undefined && fitting.length < lacking) {
-    throw checkFailed(
-      `Too few hosts can be managers: ${namesOf([lead, ...fitting])}`,
-      'Each manager needs an address at which all other hosts reach it.',
-    );
+    const message = `Too few hosts can be managers: ${namesOf([lead, ...fitting])}`;
+    throw checkFailed(message, 'Each manager needs an address at which all other hosts reach it.');
   }
   if (upgrades.length + joins.length > 0) demandFittingCluster(situation, lead);
   return {

@@ -8,10 +8,8 @@ import type { Session } from '../framework/session';
 export async function grant({ api, out }: Session, ttl: string, options: { name?: string }) {
   const ttlMs = parseDuration(ttl, 'ttl');
   const granted = await api.post('/v1/leases', { ttlMs, lease: options.name });
-  out.show(
-    granted,
-    () => `lease ${granted.lease} granted with TTL ${formatDuration(granted.ttlMs)}`,
-  );
+  const text = `lease ${granted.lease} granted with TTL ${formatDuration(granted.ttlMs)}`;
+  out.show(granted, () => text);
 }
 
 export async function list({ api, out }: Session) {

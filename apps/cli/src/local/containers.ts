@@ -23,11 +23,10 @@ async function withCluster<T>(
 ): Promise<T> {
   const run = currentRun(home, process.env['SKEIN_URL']);
   const cluster = run === undefined ? null : await LocalCluster.find(home, run.name);
-  if (cluster === null)
-    throw new SkeinError(
-      'unavailable',
-      `No local cluster is running; start one with ${commandName(home)} up`,
-    );
+  if (cluster === null) {
+    const message = `No local cluster is running; start one with ${commandName(home)} up`;
+    throw new SkeinError('unavailable', message);
+  }
   return use(cluster).finally(() => cluster.detach());
 }
 

@@ -97,10 +97,8 @@ function rootIn(first: DetailedPeerCertificate, fingerprint: string): string | u
 function wrongClock(aheadMs: number, manager: string): SkeinError {
   const minutes = Math.round(Math.abs(aheadMs) / 60_000);
   const amount = minutes < 120 ? `${minutes} minutes` : `${Math.round(minutes / 60)} hours`;
-  return checkFailed(
-    `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`,
-    'Correct the wrong one, and let both follow a time server.',
-  );
+  const message = `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`;
+  return checkFailed(message, 'Correct the wrong one, and let both follow a time server.');
 }
 
 const reasons: Readonly<Record<string, string>> = {

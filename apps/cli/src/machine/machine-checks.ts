@@ -19,10 +19,8 @@ export function demandRootAndSystemd(): void {
     throw new SkeinError('forbidden', 'This command must be run as root', { hint });
   }
   if (existsSync('/run/systemd/system')) return;
-  throw checkFailed(
-    'This machine does not run systemd',
-    "To try Skein here, use 'skein demo' or 'skein up'.",
-  );
+  const message = 'This machine does not run systemd';
+  throw checkFailed(message, "To try Skein here, use 'skein demo' or 'skein up'.");
 }
 
 /** A command that tests each feature. Each command runs in a temporary network namespace. */

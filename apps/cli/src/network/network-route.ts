@@ -121,8 +121,6 @@ export async function remove(
     throw new SkeinError('invalid_request', message);
   }
   const made = await change(session, network, { [field]: { [prefix]: null } }, wait);
-  session.out.show(
-    made,
-    () => `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`,
-  );
+  const text = `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`;
+  session.out.show(made, () => text);
 }

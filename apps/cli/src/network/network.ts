@@ -125,10 +125,8 @@ export function demandStagesPassed(made: NetworkView & { readonly behind: string
 export async function warnOfPolicy({ api, out }: Session, network: NetworkView): Promise<void> {
   const { name, policy, confined, outbound, internal } = network;
   if (confined && !outbound && !internal) {
-    warn(
-      out,
-      `No container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``,
-    );
+    const warning = `No container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``;
+    warn(out, warning);
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
     warn(out, warning);

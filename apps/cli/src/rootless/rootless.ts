@@ -149,7 +149,6 @@ async function save(admissions: readonly Admission[]): Promise<void> {
   const answer = await text(socket).catch(String);
   if (answer === 'done') return;
   const hint = 'The agent follows the saved permissions when it runs: see `skein doctor`.';
-  throw new SkeinError('unavailable', `The agent has not confirmed the change: ${answer}`, {
-    hint,
-  });
+  const message = `The agent has not confirmed the change: ${answer}`;
+  throw new SkeinError('unavailable', message, { hint });
 }

@@ -191,10 +191,8 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   await checkDnsName(steps, place, true);
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
   if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
-    throw checkFailed(
-      'There is NAT between this machine and other hosts, so it needs WireGuard',
-      'Install the kernel module wireguard, or the package wireguard-go.',
-    );
+    const message = 'There is NAT between this machine and other hosts, so it needs WireGuard';
+    throw checkFailed(message, 'Install the kernel module wireguard, or the package wireguard-go.');
   }
   if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
     throw checkFailed(

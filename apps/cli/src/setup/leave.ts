@@ -35,17 +35,13 @@ export async function leave(
   if (unfinished !== undefined) {
     const { hostId } = unfinished.setup.host;
     const result = { hostId, isRemoved: false, left: unfinished.left, warnings: steps.warnings };
-    return steps.out.show(
-      result,
-      () =>
-        `\nAn earlier command was interrupted, and its files are removed now. If the cluster still lists this host: skein host remove ${hostId}`,
-    );
+    const text = `\nAn earlier command was interrupted, and its files are removed now. If the cluster still lists this host: skein host remove ${hostId}`;
+    return steps.out.show(result, () => text);
   }
   const setup = readSetup();
   if (setup === undefined) {
-    throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', {
-      hint: "An agent from 'skein agent install' is removed with 'skein agent uninstall'.",
-    });
+    const hint = "An agent from 'skein agent install' is removed with 'skein agent uninstall'.";
+    throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', { hint });
   }
   const { hostId, role } = setup.host;
   const isLast = role === 'manager' && (await isLastManager(setup.host));

@@ -16,8 +16,6 @@ export function idOfToken(typed: string, tokens: readonly Named[]): string {
     name?.toLowerCase() === wanted.toLowerCase() ? id : [],
   );
   if (ids.length <= 1) return ids[0] ?? wanted;
-  throw invalidOption(
-    'token',
-    `${ids.length} tokens are named ${wanted}: give one of the ids ${ids.join(', ')}`,
-  );
+  const message = `${ids.length} tokens are named ${wanted}: give one of the ids ${ids.join(', ')}`;
+  throw invalidOption('token', message);
 }

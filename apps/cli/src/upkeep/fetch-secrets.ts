@@ -69,7 +69,6 @@ async function newestOf<Reply extends { readonly generation?: number }>(
   );
   const [newest] = found.sort((one, other) => (other.generation ?? 0) - (one.generation ?? 0));
   if (newest !== undefined) return newest;
-  throw new SkeinError('unavailable', `No manager has given its secrets (${faults.join('; ')})`, {
-    facts,
-  });
+  const message = `No manager has given its secrets (${faults.join('; ')})`;
+  throw new SkeinError('unavailable', message, { facts });
 }

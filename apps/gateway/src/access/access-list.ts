@@ -86,11 +86,10 @@ export class AccessList {
     const removed: AccessEntry[] = [];
     const unconfirmed = new Set<string>();
     for (let round = 0; due.length > 0; round += 1) {
-      if (round === maxRounds)
-        throw new SkeinError(
-          'unavailable',
-          `These are still there: ${due.map(labelOf).join(', ')}`,
-        );
+      if (round === maxRounds) {
+        const message = `These are still there: ${due.map(labelOf).join(', ')}`;
+        throw new SkeinError('unavailable', message);
+      }
       for (const host of await this.#end(due, asking)) unconfirmed.add(host);
       removed.push(...due);
       due = dueOf(await this.list(asking.ask));

@@ -28,9 +28,8 @@ export function demandManager(
   const hasKey = identity !== undefined && identity.publicKey === entry?.publicKey;
   const text = secretsRequestText(request);
   if (!isManager || !hasKey || !isSignedBy(identity.publicKey, text, signature)) {
-    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
-      facts: { faultCode: 'not_promoted' },
-    });
+    const message = `Host ${host} has not been promoted with this key`;
+    throw new SkeinError('forbidden', message, { facts: { faultCode: 'not_promoted' } });
   }
   demandRecent(request, nowMs);
 }

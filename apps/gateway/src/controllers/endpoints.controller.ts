@@ -197,10 +197,8 @@ export class EndpointsController {
       const own = new Set(body.endpoints.map((_, index) => keys.endpoint(id, newId(index))));
       for await (const { type, kv } of earlier.changes({ key: keys.endpoints(id), prefix: true })) {
         if (type !== 'delete' || !own.has(kv.key)) continue;
-        throw new SkeinError(
-          'endpoint_gone',
-          'An endpoint was attached with this key and has been detached',
-        );
+        const message = 'An endpoint was attached with this key and has been detached';
+        throw new SkeinError('endpoint_gone', message);
       }
       return earlier.run();
     },

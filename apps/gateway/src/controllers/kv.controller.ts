@@ -60,9 +60,8 @@ function spanAfter(
   if (cursor === undefined) return whole;
   const end = asked.prefix === undefined ? rangeEnd : (prefixEnd(asked.prefix) ?? afterAllKeys);
   if (isByKey && end !== undefined) return { key: `${cursor}\0`, rangeEnd: end };
-  throw new SkeinError('invalid_request', "'cursor' requires a range of keys sorted by key", {
-    field: 'cursor',
-  });
+  const message = "'cursor' requires a range of keys sorted by key";
+  throw new SkeinError('invalid_request', message, { field: 'cursor' });
 }
 
 const kvExample = {

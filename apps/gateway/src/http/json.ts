@@ -33,10 +33,8 @@ function textOf(bytes: Uint8Array): string {
 function check(value: unknown, depth: number): void {
   if (typeof value !== 'object' || value === null) return;
   if (depth > maxDepth) {
-    throw new SkeinError(
-      'invalid_request',
-      `Request body is nested more than ${maxDepth} levels deep`,
-    );
+    const message = `Request body is nested more than ${maxDepth} levels deep`;
+    throw new SkeinError('invalid_request', message);
   }
   // It could change an object's prototype.
   if (Object.hasOwn(value, '__proto__')) {

@@ -55,11 +55,6 @@ export async function limitRates(
 export function demandSize(caller: Caller | undefined, bytes: number): void {
   const limit = caller?.maxBodyBytes;
   if (limit === undefined || bytes <= limit) return;
-  throw new SkeinError(
-    'payload_too_large',
-    `Request body has ${bytes} bytes; ${whoIs(caller)} is limited to ${limit}`,
-    {
-      facts: { maxBodyBytes: limit },
-    },
-  );
+  const message = `Request body has ${bytes} bytes; ${whoIs(caller)} is limited to ${limit}`;
+  throw new SkeinError('payload_too_large', message, { facts: { maxBodyBytes: limit } });
 }

@@ -212,11 +212,8 @@ export class Idempotency {
       held = record && isRefusedRecord(record) ? kv?.value : undefined;
       if (kv === undefined || record === undefined || held !== undefined) continue;
       if (record.request !== request) {
-        throw new SkeinError(
-          'idempotency_key_reused',
-          'This Idempotency-Key was used for another request',
-          { field: 'Idempotency-Key' },
-        );
+        const message = 'This Idempotency-Key was used for another request';
+        throw new SkeinError('idempotency_key_reused', message, { field: 'Idempotency-Key' });
       }
       if (record.state === 'answered') return { record, kv };
       // Not expected: only the attach route stores this state, and the fingerprint contains the route.

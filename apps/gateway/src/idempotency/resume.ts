@@ -92,11 +92,9 @@ export function unknownIf(code: ErrorCode): (thrown: unknown) => never {
 }
 
 export function unknownOutcome(): SkeinError {
-  return new SkeinError(
-    'unknown_outcome',
-    'The first request with this key was never answered: check whether it took effect',
-    { field: 'Idempotency-Key' },
-  );
+  const message =
+    'The first request with this key was never answered: check whether it took effect';
+  return new SkeinError('unknown_outcome', message, { field: 'Idempotency-Key' });
 }
 
 export function undoneSince(): SkeinError {

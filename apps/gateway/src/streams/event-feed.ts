@@ -77,10 +77,8 @@ export class EventFeed {
     takeOver: () => void,
   ): Promise<void> {
     if (this.#readers.size >= maxReaders) {
-      throw new SkeinError(
-        'overloaded',
-        `Too many event streams: the gateway already serves ${maxReaders}`,
-      );
+      const message = `Too many event streams: the gateway already serves ${maxReaders}`;
+      throw new SkeinError('overloaded', message);
     }
     const limitMs = this.sources.stallLimitMs ?? stallLimitMs;
     const reader = new Reader(response, request.prefix ?? '', limitMs);

@@ -69,9 +69,8 @@ export function resumeRevision({ request }: RouteContext): number | undefined {
   const text = request.headers['last-event-id'];
   if (text === undefined || text === '') return undefined;
   if (typeof text === 'string' && /^\d{1,15}$/.test(text)) return Number(text) + 1;
-  throw new SkeinError('invalid_request', 'Invalid Last-Event-ID: expected a revision', {
-    field: 'Last-Event-ID',
-  });
+  const message = 'Invalid Last-Event-ID: expected a revision';
+  throw new SkeinError('invalid_request', message, { field: 'Last-Event-ID' });
 }
 
 export const tooSlow = new SkeinError(

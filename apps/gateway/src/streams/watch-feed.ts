@@ -34,10 +34,8 @@ export async function streamWatch(
   context: StreamContext,
 ): Promise<void> {
   if (readers >= maxWatchReaders) {
-    throw new SkeinError(
-      'overloaded',
-      `Too many watches: the gateway already serves ${maxWatchReaders}`,
-    );
+    const message = `Too many watches: the gateway already serves ${maxWatchReaders}`;
+    throw new SkeinError('overloaded', message);
   }
   readers += 1;
   const feed = new WatchFeed(asked, context);

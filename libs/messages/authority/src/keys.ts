@@ -86,9 +86,7 @@ export function userKeyOf(publicKey: string): KeyPair {
   try {
     return fromPublic(publicKey);
   } catch (cause) {
-    throw new SkeinError('invalid_request', "Field 'publicKey': invalid checksum", {
-      field: 'publicKey',
-      cause,
-    });
+    const message = "Field 'publicKey': invalid checksum";
+    throw new SkeinError('invalid_request', message, { field: 'publicKey', cause });
   }
 }

@@ -20,13 +20,8 @@ export function parseBytes(text: string, field: string): number {
   const found = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])(?:i?b)?|b)?$/i.exec(plainValue(text));
   const size = Math.round(Number(found?.[1]) * Number(bytes(`1${found?.[2] ?? ''}b`)));
   if (Number.isSafeInteger(size)) return size;
-  throw new SkeinError(
-    'invalid_request',
-    `Invalid size '${text}'; expected for example 512, 64MiB or 2GiB`,
-    {
-      field,
-    },
-  );
+  const message = `Invalid size '${text}'; expected for example 512, 64MiB or 2GiB`;
+  throw new SkeinError('invalid_request', message, { field });
 }
 
 /** `1500ms`, `30s`, `5m`, `12h`, `2d`. A plain number is in seconds. Returns milliseconds. Throws `invalid_request`. */

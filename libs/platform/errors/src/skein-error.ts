@@ -50,9 +50,8 @@ export class SkeinError extends Error {
   static fromBody(body: unknown): SkeinError {
     const candidate = body as Partial<ErrorBody> | null;
     if (typeof candidate?.code !== 'string' || !isErrorCode(candidate.code)) {
-      return new SkeinError('internal', 'The service returned an unknown error', {
-        facts: { body },
-      });
+      const message = 'The service returned an unknown error';
+      return new SkeinError('internal', message, { facts: { body } });
     }
     const { code, message, field, facts } = candidate;
     return new SkeinError(code, String(message ?? code), { field, facts });

@@ -204,10 +204,8 @@ function readConfig(text: string): z.output<typeof configSchema> {
   if (read.success) return read.data;
   const [issue] = read.error.issues;
   const field = issue?.path.join('.') ?? '';
-  throw new CniError(
-    cniCodes.badConfig,
-    `Network configuration: '${field}': ${issue?.message ?? 'invalid'}`,
-  );
+  const message = `Network configuration: '${field}': ${issue?.message ?? 'invalid'}`;
+  throw new CniError(cniCodes.badConfig, message);
 }
 
 function refuseUnsupported(

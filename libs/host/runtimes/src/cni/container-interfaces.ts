@@ -198,10 +198,8 @@ export class ContainerInterfaces {
     const known = await this.endpointsOf(spec);
     const others = known.filter(({ id }) => !Object.values(ids).includes(id));
     if (others.some(({ sandbox }) => sandbox?.netns === netns)) {
-      throw new SkeinError(
-        'endpoint_attached',
-        `${ifname} is attached already and must be detached first`,
-      );
+      const message = `${ifname} is attached already and must be detached first`;
+      throw new SkeinError('endpoint_attached', message);
     }
     for (const { id, networkId } of others) await this.#detach(id, networkId);
     // A repeated call finds its own interface.

@@ -26,11 +26,10 @@ export function hostPortsOf(
   if (ranges.length > maxHostPorts)
     throw refusal(`${ranges.length} ports and ranges`, `the limit is ${maxHostPorts}`);
   const clash = ranges.find((own) => taken.some((other) => portsOverlap(own, other)));
-  if (clash !== undefined)
-    throw refusal(
-      `${clash.port}/${clash.protocol}`,
-      'a service or another container has it on this host',
-    );
+  if (clash !== undefined) {
+    const message = `${clash.port}/${clash.protocol}`;
+    throw refusal(message, 'a service or another container has it on this host');
+  }
   return ranges;
 }
 

@@ -149,10 +149,8 @@ function refuseUnsupported(network: NewNetwork): void {
   const ranged = network.subnets?.find(({ lease_range }) => lease_range);
   if (ranged !== undefined) {
     const command = `skein network create ${skeinNetworkOf(network)} --subnet ${ranged.subnet} --range RANGE`;
-    throw unsupported(
-      '--ip-range',
-      `leave it out. A new network gets its range with \`${command}\``,
-    );
+    const problem = `leave it out. A new network gets its range with \`${command}\``;
+    throw unsupported('--ip-range', problem);
   }
   if (network.routes?.length) {
     throw unsupported('--route', 'Skein adds routes only to the subnets of its network');
@@ -200,10 +198,8 @@ export function readContainer(
   const { container_id, container_name, port_mappings, network, network_options } = call;
   const [option] = Object.keys(network_options.options ?? {});
   if (isNew && option !== undefined) {
-    throw unsupported(
-      `--network ${network.name}:${option}`,
-      'use only alias, ip, ip6, mac and interface_name',
-    );
+    const problem = 'use only alias, ip, ip6, mac and interface_name';
+    throw unsupported(`--network ${network.name}:${option}`, problem);
   }
   return {
     runtime: 'podman',
@@ -245,8 +241,7 @@ function parsed<S extends z.ZodType>(schema: S, text: string): z.output<S> {
   try {
     return schema.parse(JSON.parse(text));
   } catch (cause) {
-    throw new SkeinError('invalid_request', `Podman's request is not valid: ${String(cause)}`, {
-      cause,
-    });
+    const message = `Podman's request is not valid: ${String(cause)}`;
+    throw new SkeinError('invalid_request', message, { cause });
   }
 }

@@ -275,10 +275,8 @@ export class DockerPlugin implements RuntimePlugin {
       if (body !== null) return body;
       if (['declare', 'declareFor'].includes(action.kind)) isFresh = true;
     }
-    throw new SkeinError(
-      'unavailable',
-      `${call.method} was not completed after ${maxRounds} attempts`,
-    );
+    const message = `${call.method} was not completed after ${maxRounds} attempts`;
+    throw new SkeinError('unavailable', message);
   }
 
   /** Without a manager, a new container must not keep the addresses that a wrong guess has taken from one that has run here. */
@@ -464,9 +462,8 @@ export class DockerPlugin implements RuntimePlugin {
   async #bindPool(poolId: string, deadline: TimeLimit): Promise<void> {
     const { engine } = await this.#demandCluster();
     if (engine !== undefined) return engine.objects.declared.bindPool(poolId, deadline);
-    throw new SkeinError(
-      'network_not_found',
-      "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME",
-    );
+    const message =
+      "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME";
+    throw new SkeinError('network_not_found', message);
   }
 }

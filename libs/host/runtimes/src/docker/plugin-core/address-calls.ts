@@ -48,10 +48,8 @@ export function requestPool(body: CallOf<'IpamDriver.RequestPool'>, known: CallC
     const subnet = subnetOf(network, body.Pool);
     if (subnet === undefined) {
       const has = network.subnets.map(({ cidr }) => cidr).join(', ');
-      return refuse(
-        'network_differs',
-        `network ${network.name} has the subnet ${has}, not ${body.Pool}`,
-      );
+      const message = `network ${network.name} has the subnet ${has}, not ${body.Pool}`;
+      return refuse('network_differs', message);
     }
     known.lateSubnets.delete(subnet.cidr);
     const range = body.SubPool === '' ? undefined : rangeIn(subnet, body.SubPool);
@@ -100,10 +98,8 @@ export function requestAddress(
     return refuse('invalid_request', `invalid address '${body.Address}'`);
   }
   if (wanted !== undefined && !isInside(subnet, wanted)) {
-    return refuse(
-      'address_outside_subnet',
-      `address ${wanted} is outside the subnet ${subnet.cidr}`,
-    );
+    const message = `address ${wanted} is outside the subnet ${subnet.cidr}`;
+    return refuse('address_outside_subnet', message);
   }
   if (body.Options[addressTypeOption] === gatewayType) return gateway(subnet, wanted);
   if (macText === undefined) return reservedAddress(pool, wanted);
@@ -117,10 +113,8 @@ export function requestAddress(
 function gateway(subnet: Subnet, wanted: string | undefined): Action {
   const own = validAddress(subnet.gateway) ?? subnet.gateway;
   if (wanted !== undefined && wanted !== own) {
-    return refuse(
-      'network_differs',
-      `the gateway of subnet ${subnet.cidr} is ${own}, not ${wanted}`,
-    );
+    const message = `the gateway of subnet ${subnet.cidr} is ${own}, not ${wanted}`;
+    return refuse('network_differs', message);
   }
   return reply({ Address: withPrefix(subnet, own), Data: {} });
 }

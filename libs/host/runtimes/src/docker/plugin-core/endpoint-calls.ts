@@ -65,10 +65,8 @@ export function createEndpoint(
   }
   const network = hold?.network ?? binding?.network;
   if (network === undefined) {
-    return refuse(
-      'network_not_found',
-      `Docker network ${engineNetwork} is not known to Skein on this host`,
-    );
+    const message = `Docker network ${engineNetwork} is not known to Skein on this host`;
+    return refuse('network_not_found', message);
   }
   const request = {
     network,
@@ -110,10 +108,8 @@ export function join(body: CallOf<'NetworkDriver.Join'>, known: CallContext): Ac
     return reply({ DisableGatewayService: true });
   const hold = known.pluginState.byEngineId(engineId);
   if (hold === undefined) {
-    return refuse(
-      'endpoint_not_found',
-      `Docker endpoint ${engineId} is not known to Skein on this host`,
-    );
+    const message = `Docker endpoint ${engineId} is not known to Skein on this host`;
+    return refuse('endpoint_not_found', message);
   }
   const network = known.find(hold.network);
   if (network === undefined && !known.isFresh) return { kind: 'ask' };

@@ -82,8 +82,6 @@ export function objectsOfPool(
   if (withSubnet.length === 0)
     return refuse('network_not_found', `No Docker network on this host has the subnet ${subnet}`);
   const names = withSubnet.map(({ name }) => name).join(' and ');
-  return refuse(
-    'subnet_overlap',
-    `The Docker networks ${names} have the same subnet ${subnet}, so Skein cannot tell them apart: give it as the option subnet in driver_opts instead`,
-  );
+  const message = `The Docker networks ${names} have the same subnet ${subnet}, so Skein cannot tell them apart: give it as the option subnet in driver_opts instead`;
+  return refuse('subnet_overlap', message);
 }

@@ -90,10 +90,8 @@ export function poolOf(poolId: string, find: FindNetwork): Pool | Refusal {
     const range = poolId.slice(`${id}/${subnet.cidr}/`.length);
     return { network, subnet, ...(range === '' ? {} : { range }) };
   }
-  return refuse(
-    'network_not_found',
-    `Address pool '${poolId}' not found or not available on this host`,
-  );
+  const message = `Address pool '${poolId}' not found or not available on this host`;
+  return refuse('network_not_found', message);
 }
 
 export function subnetOf(network: KnownNetwork, poolText: string): Subnet | undefined {
