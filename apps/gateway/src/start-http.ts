@@ -103,11 +103,7 @@ async function listenAlso(server: Server, hosts: readonly string[]): Promise<Lis
 /** Running requests get `closeGraceMs` to finish. Fastify closes connections only if it opened the listening socket itself. */
 async function closeGently(server: Server, application: NestFastifyApplication): Promise<void> {
   const limit = setTimeout(() => server.closeAllConnections(), closeGraceMs);
-  try {
-    await application.close();
-  } finally {
-    clearTimeout(limit);
-  }
+  await application.close().finally(() => clearTimeout(limit));
 }
 
 /** HTTPS with both files, HTTP with neither. */

@@ -151,7 +151,10 @@ export function uninstall(out: Output, { dryRun = false, root, purge }: Uninstal
     for (const command of after) run(command);
     // The Debian package's folder stays for the next configuration.
     const folders = found(packagedUnitPath) === null ? [stateDir, '/etc/skein'] : [stateDir];
-    for (const folder of [...folders, ...dropInPaths.map(dirname)]) removeEmpty(join(root, folder));
+    for (const folder of [...folders, ...dropInPaths.map(dirname)]) {
+      const full = join(root, folder);
+      if (existsSync(full) && readdirSync(full).length === 0) rmdirSync(full);
+    }
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
   const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
@@ -246,10 +249,6 @@ function run(command: string): void {
   } catch (thrown) {
     throw new SkeinError('unavailable', `${command}: ${SkeinError.from(thrown).message}`);
   }
-}
-
-function removeEmpty(folder: string): void {
-  if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
 const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);

@@ -47,17 +47,9 @@ export async function create(out: Output, folder: string, options: CreateOptions
   for (const { id } of managers) ensureFolder(join(dir, id));
   for (const [name, text] of Object.entries(files))
     replaceFile(join(dir, name), text, { mode: basename(name) === 'ca.pem' ? 0o644 : 0o600 });
-  const written = {
-    folder: dir,
-    isNew,
-    renewed: renew,
-    files: ['keys.json', ...Object.keys(files)],
-  };
-  out.show(
-    written,
-    () =>
-      `${isNew ? 'keys created' : 'keys kept'}, ${counted(written.files.length, 'file')} in ${dir}`,
-  );
+  const names = ['keys.json', ...Object.keys(files)];
+  const text = `${isNew ? 'keys created' : 'keys kept'}, ${counted(names.length, 'file')} in ${dir}`;
+  out.show({ folder: dir, isNew, renewed: renew, files: names }, () => text);
 }
 
 /** Refuses any other JSON file: missing keys are created, so it would replace the keys of the cluster and lock out all its hosts. */

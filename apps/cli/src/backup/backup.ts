@@ -72,11 +72,9 @@ async function receive(
   const frames: Uint8Array[] = [];
   const reader = new BackupReader((frame) => frames.push(backupFrameHead(frame.length), frame));
   const bar = out.bar('backing up');
-  const stalled = setTimeout(
-    () =>
-      control.abort(new SkeinError('deadline_exceeded', 'Backup timed out: no more data received')),
-    stallLimitMs,
-  );
+  const stallText = 'Backup timed out: no more data received';
+  const timeOut = (): void => control.abort(new SkeinError('deadline_exceeded', stallText));
+  const stalled = setTimeout(timeOut, stallLimitMs);
   try {
     for await (const bytes of body) {
       stalled.refresh();

@@ -88,19 +88,15 @@ function closedNetwork(before: NetworkRecord, now: NetworkRecord): Correction[] 
   );
   if (demands.some((part) => !demanded.includes(part))) {
     const both = [...new Set([...demanded, ...demands])].join();
-    closings.push([
-      { labels: { ...before.labels, [hostsLabel]: both } },
-      `for hosts without ${demands.join()}`,
-    ]);
+    const labels = { ...before.labels, [hostsLabel]: both };
+    closings.push([{ labels }, `for hosts without ${demands.join()}`]);
   }
   closings.push(...closedRoutes(before, now));
   if (closings.length === 0) return [];
   const { encryptionStage, encryptedSince, timesDecrypted } = now;
   const stage = now.encrypted ? { encryptionStage, encryptedSince, timesDecrypted } : {};
-  const write = put(
-    keys.network(before.id),
-    storedNetwork({ ...closed(before, closings), ...stage }),
-  );
+  const stored = storedNetwork({ ...closed(before, closings), ...stage });
+  const write = put(keys.network(before.id), stored);
   return [{ write, texts: closings.map(([, text]) => `network ${before.name} ${text}`) }];
 }
 

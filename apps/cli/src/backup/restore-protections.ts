@@ -56,11 +56,8 @@ export function planProtections(
   if (value !== undefined) first.push({ type: 'put', key: keys.recoveryKey, value });
   if (today === undefined || !continues(backup, today.records)) {
     const reopened = unknownSince(takenAt, backup, hasOldSecrets);
-    return {
-      writes: [...first, ...endedJoinTokens(backup), reopenedWrite(reopened)],
-      kept: [],
-      reopened,
-    };
+    const writes = [...first, ...endedJoinTokens(backup), reopenedWrite(reopened)];
+    return { writes, kept: [], reopened };
   }
   const ofNetworks = keptNetworks(backup, today.records);
   const corrections = [...keptAccess(backup, today.records), ...(reopen ? [] : ofNetworks)];

@@ -124,11 +124,8 @@ export function managerGateway(): GatewayAddress {
 /** Undefined also for users other than root, who can't read it. */
 function readManagerFile(path: string): GatewayAddress | undefined {
   if (!succeeds(() => accessSync(path, constants.R_OK))) return undefined;
-  const {
-    SKEIN_URL: url = defaultUrl,
-    SKEIN_TOKEN: token,
-    SKEIN_CA: ca,
-  } = settingsIn(readText(path));
+  const settings = settingsIn(readText(path));
+  const { SKEIN_URL: url = defaultUrl, SKEIN_TOKEN: token, SKEIN_CA: ca } = settings;
   return {
     url: gatewayUrl(url, path),
     token,

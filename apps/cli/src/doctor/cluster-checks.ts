@@ -64,10 +64,7 @@ async function gateway(api: Api): Promise<Finding[]> {
 
 /** Reports only a refused token. The other checks report all other errors. */
 async function token(api: Api): Promise<Finding[]> {
-  const refusal = await api.get('/v1/tokens/self').then(
-    () => undefined,
-    (thrown: unknown) => SkeinError.from(thrown),
-  );
+  const refusal = await api.get('/v1/tokens/self').then(() => undefined, SkeinError.from);
   if (refusal?.code !== 'unauthenticated') return [];
   const context = contextOf(api.address);
   const error = `${refusal.message} (${refusal.code})`;

@@ -138,10 +138,8 @@ async function examineFromOutside(api: Api): Promise<Finding[]> {
   ]);
   // A cluster that answers knows its managers better than this machine does.
   if (!context || managers.some(({ gateway }) => gateway === 'ready')) return findings;
-  return [
-    ...quorumFindings(managers, { renewal: (at) => contextRenewal(context, at) }),
-    ...findings,
-  ];
+  const renewal = (address: string): string => contextRenewal(context, address);
+  return [...quorumFindings(managers, { renewal }), ...findings];
 }
 
 /** Runs all checks that need no description of this host. */
@@ -152,15 +150,11 @@ export async function examineAll(api: Api, places: AgentPlaces): Promise<Finding
   ]);
   const isSilent = ofCluster.some(({ problem }) => problem === 'gateway_silent');
   if (!isSilent || api.address.source !== 'default') return withAgent(ofCluster, ofAgent);
-  if (!existsSync(places.settings) && !existsSync(places.gateway))
-    return [noClusterFinding(), ...ofCluster];
+  if (!existsSync(places.settings) && !existsSync(places.gateway)) {
+    const skein = commandName();
+    const id = skein === 'skein' ? 'no_cluster.installed' : 'no_cluster.local';
+    return [failed('cluster', id, { skein }), ...ofCluster];
+  }
   if (!isWorker(places)) return [...ofCluster, ...ofAgent];
   return [failed('gateway', 'list_missing', {}), ...ofAgent];
-}
-
-function noClusterFinding(): Finding {
-  const skein = commandName();
-  return failed('cluster', skein === 'skein' ? 'no_cluster.installed' : 'no_cluster.local', {
-    skein,
-  });
 }

@@ -164,9 +164,8 @@ function checkPlugin(check: string, program: string, configuration: string): Pro
     const refusal = tryOr(() => refusalSchema.parse(JSON.parse(output)), undefined);
     const { code = 0, msg = error.message } = refusal ?? {};
     const isAway = unavailableCodes.includes(code);
-    return failed(check, isAway ? 'plugin_unavailable.refused' : 'runtime_not_connected.refused', {
-      error: msg,
-    });
+    const id = isAway ? 'plugin_unavailable.refused' : 'runtime_not_connected.refused';
+    return failed(check, id, { error: msg });
   };
   return new Promise((resolve) => {
     const child = execFile(program, { env, timeout: limitMs() }, (error, output) =>

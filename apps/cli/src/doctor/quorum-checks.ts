@@ -58,15 +58,8 @@ export async function probeManagers(
       const runsBehind = isRunning ? ports.gateway : undefined;
       const nats = { port: ports.nats, state };
       const isStoreSilent = copy === 'silent';
-      return {
-        id,
-        address,
-        gateway,
-        nats,
-        isStoreSilent,
-        isSeenByOthers: copy === 'answers',
-        runsBehind,
-      };
+      const isSeenByOthers = copy === 'answers';
+      return { id, address, gateway, nats, isStoreSilent, isSeenByOthers, runsBehind };
     }),
   );
   // If not even this host's own copy answers, the silence of the others says nothing about them.

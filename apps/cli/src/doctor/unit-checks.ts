@@ -51,22 +51,15 @@ export function lastErrorText(unit: string): string {
 
 /** Checks the services of a manager. The findings are only warnings, because other managers can do their work. */
 export async function checkServices(host: HostDescription): Promise<Finding[]> {
-  const units = await Promise.all(
-    unitsOf(host)
-      .filter((unit) => unit !== agentUnit)
-      .map(stateOfUnit),
-  );
+  const services = unitsOf(host).filter((unit) => unit !== agentUnit);
+  const units = await Promise.all(services.map(stateOfUnit));
   const check = 'services';
   const about = { hosts: [host.hostId] };
   const findings = units.flatMap(({ unit, state }) => {
     if (state === 'frozen') return failed(check, 'service_frozen', { unit }, about);
     if (state !== 'failing') return [];
-    return failed(
-      check,
-      'service_stopped.failing',
-      { unit, lastError: lastErrorText(unit) },
-      about,
-    );
+    const lastError = lastErrorText(unit);
+    return failed(check, 'service_stopped.failing', { unit, lastError }, about);
   });
   // A unit that keeps failing runs for most of the time, so its state does not tell of this.
   for (const holder of host.role === 'manager' ? lostManagerPorts(host) : [])
@@ -74,10 +67,7 @@ export async function checkServices(host: HostDescription): Promise<Finding[]> {
   const stopped = units.filter(isStopped);
   if (stopped.length === 0) return findings;
   const verb = stopped.length === 1 ? 'is' : 'are';
-  const values = {
-    units: listed(stopped.map(({ unit }) => unit)),
-    verb,
-    maskedUnits: maskedAmong(stopped),
-  };
+  const names = listed(stopped.map(({ unit }) => unit));
+  const values = { units: names, verb, maskedUnits: maskedAmong(stopped) };
   return [failed(check, 'service_stopped.stopped', values, about), ...findings];
 }

@@ -111,8 +111,10 @@ export async function detach(
   if (!(await demandConsent(`Detach ${endpoint} from ${network}?`, options.yes))) return;
   const detached = api.delete(route, { network, endpoint, wait: options.wait });
   const gone = await out.progress(`detaching ${endpoint}`, detached);
-  const text = `detached ${endpoint} at revision ${gone.revision}${behindText(gone.behind)}`;
-  out.show(gone, () => text);
+  const { behind, revision } = gone;
+  const late =
+    behind.length === 0 ? '' : `, ${colors.yellow('not yet removed on')} ${behind.join(', ')}`;
+  out.show(gone, () => `detached ${endpoint} at revision ${revision}${late}`);
 }
 
 function describe(endpoint: EndpointView & Partial<AttachedEndpoint>): string {
@@ -150,10 +152,6 @@ const shortId = 12;
 
 function containerText({ container }: EndpointView, length?: number): string | undefined {
   return container && `${container.runtime} ${container.id.slice(0, length)}`;
-}
-
-function behindText(behind: readonly string[]): string {
-  return behind.length === 0 ? '' : `, ${colors.yellow('not yet removed on')} ${behind.join(', ')}`;
 }
 
 function stateText(state: string): string {

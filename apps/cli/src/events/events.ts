@@ -19,8 +19,10 @@ export interface EventsOptions {
 
 /** Without `--from` and `--follow`: all past events. */
 export async function events(session: Session, options: EventsOptions) {
-  if (options.follow === true) await follow(session, options);
-  else await past(session, options);
+  if (options.follow !== true) return past(session, options);
+  const { from, prefix, by } = options;
+  const onEvent = (event: StreamedEvent): void => print(session.out.json, event);
+  await followEvents(session.api, { from, prefix, by, signal: untilInterrupt(), onEvent });
 }
 
 async function past({ api, out }: Session, { from = 0, prefix, by }: EventsOptions) {
@@ -38,12 +40,6 @@ async function past({ api, out }: Session, { from = 0, prefix, by }: EventsOptio
     if (!isFull) return;
     next = whole ? last.revision : last.revision + 1;
   }
-}
-
-async function follow({ api, out }: Session, { from, prefix, by }: EventsOptions) {
-  const signal = untilInterrupt();
-  const onEvent = (event: StreamedEvent): void => print(out.json, event);
-  await followEvents(api, { from, prefix, by, signal, onEvent });
 }
 
 /** One line for each event, also as JSON. */

@@ -116,12 +116,7 @@ export async function wantedPackets(
     const isForAllDevices = chosen.length === 0;
     const links = isForAllDevices ? [...cards, ...toCluster] : chosen;
     const key = (link: Link): string => `${link.device} ${isIPv6(link.address)}`;
-    return [...new Map(links.map((link) => [key(link), link])).values()].map((link): Wanted => ({
-      ...link,
-      protocol,
-      port,
-      state,
-      isForAllDevices,
-    }));
+    const different = [...new Map(links.map((link) => [key(link), link])).values()];
+    return different.map((link): Wanted => ({ ...link, protocol, port, state, isForAllDevices }));
   });
 }

@@ -92,13 +92,8 @@ export function iptablesCommands(
       ...['-p', protocol, '--dport', String(port), '-j', 'ACCEPT'],
     ]);
     // Each rule goes before the one that was inserted last.
-    return [...accepts, ...bans.map(({ words }) => words)].map((words): Command => [
-      program,
-      '-w',
-      '-I',
-      chain,
-      String(index + 1),
-      ...words,
-    ]);
+    const insert: Command = [program, '-w', '-I', chain, String(index + 1)];
+    const rules = [...accepts, ...bans.map(({ words }) => words)];
+    return rules.map((words): Command => [...insert, ...words]);
   });
 }

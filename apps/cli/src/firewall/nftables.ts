@@ -77,11 +77,11 @@ export function nftablesRuleset(
     ];
   const chains = new Map<string, NftablesRule[]>();
   for (const { chain, handle, expr } of objects.flatMap(({ rule }) => rule ?? [])) {
-    if (!chains.has(chain)) chains.set(chain, []);
+    const rules = chains.getOrInsert(chain, []);
     // nft prints text for what it has no JSON, such as `jump { … }`. That may or may not drop.
     const hasText = expr.some((part) => typeof part === 'string');
     for (const statements of withoutVerdictMap(expr.map(fieldsOf), elements)) {
-      chains.get(chain)?.push({
+      rules.push({
         name: `the rule with the handle ${handle} in the chain ${chain}`,
         handle,
         statements,

@@ -141,7 +141,6 @@ export function isBan(rule: Rule, { chains }: Pick<Ruleset, 'chains'>, packet: P
 /** As a chain of fail2ban. One that accepts anything must not be moved before a rule that drops. */
 function isBanList(rules: readonly Rule[]): boolean {
   const bans = rules.filter(({ verdict }) => verdict !== undefined && verdict.kind !== 'return');
-  return (
-    bans.length > 0 && bans.every((rule) => rule.isAboutSource && rule.verdict?.kind === 'drop')
-  );
+  const dropsSource = (rule: Rule): boolean => rule.isAboutSource && rule.verdict?.kind === 'drop';
+  return bans.length > 0 && bans.every(dropsSource);
 }

@@ -52,10 +52,8 @@ export async function credentials(
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
   const command = shellCommand`nats context add skein --server ${servers} --creds ${file} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
-  out.show(
-    { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
-    () => command,
-  );
+  const result = { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command };
+  out.show(result, () => command);
   out.note(
     `\nwrote ${file}, valid until ${time(expiresAt)}; for another machine, copy it and ${ca}`,
   );

@@ -22,9 +22,8 @@ interface AddOptions {
 export async function add(session: Session, network: string, given: string, options: AddOptions) {
   const prefix = routePrefixOf(given);
   const route = egressRouteIn(prefix, options);
-  const { routes = {}, egressRoutes = {} } = await session.api.get('/v1/networks/{network}', {
-    network,
-  });
+  const found = await session.api.get('/v1/networks/{network}', { network });
+  const { routes = {}, egressRoutes = {} } = found;
   const former = egressRoutes[prefix];
   if (former && !options.replace) demandNoLoss(`${network} has the route ${prefix}`, former, route);
   const body = {

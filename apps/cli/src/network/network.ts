@@ -97,12 +97,8 @@ export async function update(session: Session, network: string, options: UpdateO
   }
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
-  const body = {
-    ...confinedWithoutOutbound(rest),
-    ...rest,
-    mtu: mtu === 'auto' ? null : mtu,
-    labels,
-  };
+  const fixedMtu = mtu === 'auto' ? null : mtu;
+  const body = { ...confinedWithoutOutbound(rest), ...rest, mtu: fixedMtu, labels };
   // That module loads schemas, which would slow down the other commands of this file.
   const { lostAddressWarnings } = await import('./lost-addresses');
   const lostAddresses = await lostAddressWarnings(session.api, network, options.services);

@@ -93,7 +93,6 @@ async function setUpMember(
   const existing = readSetup();
   const isUp = existing !== undefined && isInCluster(await askAgent(stateDir));
   const isCutOff = existing?.host.role === 'worker' && !isUp;
-
   const hasBoth = existing !== undefined && token !== undefined;
   if (hasBoth && !isCutOff && !isOfOwnCluster(existing, token)) throw ofAnotherCluster(existing);
   const placed = existing && { ...existing, host: await checkMove(steps, existing, options) };

@@ -28,6 +28,7 @@ const onWrite: readonly ErrorCode[] = [
 ];
 const onEtag: readonly ErrorCode[] = ['precondition_failed'];
 const onPost: readonly ErrorCode[] = ['idempotency_key_reused', 'request_superseded'];
+const notModified = { description: 'Not modified: `If-None-Match` has the current ETag.' };
 
 export async function openApiDocument(
   routes: readonly TaggedRoute[],
@@ -63,6 +64,10 @@ export async function openApiDocument(
 
 function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
   const example = route.takesBytes === true ? String(route.bodyExample) : route.bodyExample;
+  const bodyType = route.takesBytes === true ? bytesType : 'application/json';
+  const content = {
+    [bodyType]: { schema: route.body, ...(route.bodyExample !== undefined && { example }) },
+  };
   return {
     operationId: route.operation,
     tags: [route.tag],
@@ -74,19 +79,7 @@ function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
       query: route.query as z.ZodObject,
       header: headersOf(route),
     },
-    ...(route.body === undefined
-      ? {}
-      : {
-          requestBody: {
-            required: true,
-            content: {
-              [route.takesBytes === true ? bytesType : 'application/json']: {
-                schema: route.body,
-                ...(route.bodyExample === undefined ? {} : { example }),
-              },
-            },
-          },
-        }),
+    ...(route.body && { requestBody: { required: true, content } }),
     responses: {
       [String(route.status)]: {
         description: route.returns,
@@ -95,23 +88,16 @@ function operationOf(route: TaggedRoute): ZodOpenApiOperationObject {
           ...(route.asJson === undefined ? {} : { 'application/json': route.asJson }),
         },
       },
-      ...(route.isStill === true
-        ? { 304: { description: 'Not modified: `If-None-Match` has the current ETag.' } }
-        : {}),
+      ...(route.isStill === true && { 304: notModified }),
       ...problemReplies(errorsOf(route)),
     },
   };
 }
 
 function headersOf(route: TaggedRoute): z.ZodObject {
-  const requestId = z
-    .string()
-    .optional()
-    .meta({ description: 'Id of the request, returned in the answer and written to all logs.' });
-  const ifMatch = z
-    .string()
-    .optional()
-    .meta({ description: 'Fails unless the resource still has this ETag.' });
+  const header = (description: string) => z.string().optional().meta({ description });
+  const requestId = header('Id of the request, returned in the answer and written to all logs.');
+  const ifMatch = header('Fails unless the resource still has this ETag.');
   const key = z.string().min(1).max(255).optional().meta({
     description: 'A request repeated with the same key within 24 hours is only carried out once.',
   });

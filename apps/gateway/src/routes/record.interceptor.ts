@@ -68,12 +68,9 @@ export class RecordInterceptor implements NestInterceptor {
       request: request.id,
     };
     const put = { type: 'put', key: keys.lastRequest, value: JSON.stringify(record) } as const;
-    await commitAuthored(
-      this.store,
-      { success: [put] },
-      { timeoutMs },
-      request.caller?.author,
-    ).catch((thrown: unknown) => {
+    const { author } = request.caller ?? {};
+    const commit = commitAuthored(this.store, { success: [put] }, { timeoutMs }, author);
+    await commit.catch((thrown: unknown) => {
       const facts = { requestId: request.id, code: SkeinError.from(thrown).code };
       this.logger.warn(facts, 'failed to record a request in the history');
     });
@@ -81,10 +78,8 @@ export class RecordInterceptor implements NestInterceptor {
 }
 
 /** Whether the transaction may write keys of Skein itself. */
-function changesState({
-  success = [],
-  failure = [],
-}: Partial<Record<'success' | 'failure', readonly Operation[]>>): boolean {
+function changesState(txn: Partial<Record<'success' | 'failure', readonly Operation[]>>): boolean {
+  const { success = [], failure = [] } = txn;
   return [...success, ...failure].some((operation) => {
     if (operation.type === 'txn') return changesState(operation);
     if (operation.type === 'range') return false;

@@ -76,7 +76,11 @@ export class RetryingMessenger {
       const { code } = SkeinError.from(cause);
       if (code !== 'unavailable' || !this.connected) throw cause;
       const { instance: replica } = options;
-      const members = await this.#members();
+      const status = await this.messenger
+        .request(clusterStatusContract, {}, { timeoutMs: membersTimeoutMs })
+        .catch(() => undefined);
+      // Only the leader knows the members.
+      const members = status?.leaderId === null ? undefined : status?.members.map(({ id }) => id);
       if (members !== undefined && !members.includes(replica)) {
         const facts = { replica, members: members.join(', ') };
         const message = `Replica '${replica}' not found`;
@@ -85,16 +89,5 @@ export class RetryingMessenger {
       const facts = { replica };
       throw new SkeinError('unavailable', `Replica '${replica}' does not answer`, { facts, cause });
     }
-  }
-
-  /** Undefined without a leader, since only the leader knows the members. */
-  async #members(): Promise<string[] | undefined> {
-    const options = { timeoutMs: membersTimeoutMs };
-    const status = await this.messenger
-      .request(clusterStatusContract, {}, options)
-      .catch(() => undefined);
-    return status === undefined || status.leaderId === null
-      ? undefined
-      : status.members.map(({ id }) => id);
   }
 }

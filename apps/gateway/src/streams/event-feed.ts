@@ -104,7 +104,8 @@ export class EventFeed {
     this.#subscription ??= this.sources.subscribe((body, subject) => {
       const type = eventTypeOf(subject, body);
       if (type === undefined) return;
-      const event = { type, body: asRecord(body) };
+      const fields = typeof body === 'object' && body !== null ? body : {};
+      const event = { type, body: fields as Record<string, unknown> };
       for (const reader of this.#readers) reader.notify(event);
     });
   }
@@ -240,8 +241,4 @@ class Reader {
     if (!this.open || this.response.write(text)) return;
     if ((await untilDrained(this.response, this.limitMs)) === 'stalled') this.cutOff(tooSlow);
   }
-}
-
-function asRecord(body: unknown): Record<string, unknown> {
-  return typeof body === 'object' && body !== null ? (body as Record<string, unknown>) : {};
 }

@@ -133,10 +133,7 @@ class WatchFeed {
 
   #write(text: string): void {
     if (this.#isEnded) return;
-    if (this.#early !== undefined) {
-      this.#early.push(text);
-      return;
-    }
+    if (this.#early !== undefined) return void this.#early.push(text);
     // Only data from before this event counts: a single revision may exceed the limit, and would disconnect every client that resumes.
     const isTooSlow = this.#response.writableLength > maxWaitingBytes;
     this.#response.write(text);

@@ -90,7 +90,7 @@ export class Catalog {
       else this.#containers.set(id, container);
     }
     for (const container of this.#changedByDrain()) {
-      if (!before.has(container.id)) before.set(container.id, this.#containers.get(container.id));
+      before.getOrInsert(container.id, this.#containers.get(container.id));
       this.#containers.set(container.id, container);
     }
     return [...before].map(([id, known]) => ({ before: known, after: this.#containers.get(id) }));

@@ -49,12 +49,8 @@ function read(path: string, query: URLSearchParams, sources: ApiSources): Answer
     case '/info': {
       const { length } = catalog.offered;
       const counts = { Containers: length, ContainersRunning: length };
-      return json({
-        Name: hostName,
-        ...counts,
-        OSType: 'linux',
-        Swarm: { LocalNodeState: 'inactive' },
-      });
+      const Swarm = { LocalNodeState: 'inactive' };
+      return json({ Name: hostName, ...counts, OSType: 'linux', Swarm });
     }
     case '/containers/json':
       return listContainers(catalog, query);

@@ -159,11 +159,8 @@ export function needsEndpoint({ endpoint }: Peer, found: Peer | undefined): bool
 }
 
 function ofSizes<T extends Link | PeerInterface>(wanted: T, found: T): Difference | null {
-  return inFields(
-    wanted,
-    found,
-    wanted.gsoMaxBytes === undefined ? ['mtu'] : ['mtu', 'gsoMaxBytes'],
-  );
+  const hasGsoLimit = wanted.gsoMaxBytes !== undefined;
+  return inFields(wanted, found, hasGsoLimit ? ['mtu', 'gsoMaxBytes'] : ['mtu']);
 }
 
 function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | null {
@@ -187,9 +184,8 @@ function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
   const [vtep, foundVtep] = [wanted.tunnel?.destination, found.tunnel?.destination];
   if (vtep === foundVtep) {
     const [other] = staleDevices(wanted, found);
-    return (
-      inFields(wanted, found, ['port', 'isLocal']) ?? (other ? { reason: `row on ${other}` } : null)
-    );
+    const stale = other ? { reason: `row on ${other}` } : null;
+    return inFields(wanted, found, ['port', 'isLocal']) ?? stale;
   }
   // The kernel replaces a single VTEP in place. For a nexthop group it reports success without a change.
   const isInPlace = foundVtep === undefined || (vtep !== undefined && !foundVtep.includes(' '));

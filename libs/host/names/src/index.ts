@@ -9,14 +9,7 @@ export {
   replyTo,
   type Question,
 } from './dns-message';
-export {
-  isAddressTarget,
-  isPlainName,
-  namesInQuestion,
-  lookupsIn,
-  type Lookup,
-  type NamesOfAddress,
-} from './lookups';
+export * from './lookups';
 export { nameserversOf, searchDomainsOf } from './nameservers';
 export {
   nameserversFor,
