@@ -26,8 +26,11 @@ export function demandManager(
   const isManager = entry?.state === 'joining' || entry?.state === 'active';
   // A worker's token for this id would replace the identity, but not the key in the list.
   const hasKey = identity !== undefined && identity.publicKey === entry?.publicKey;
-  const text = secretsRequestText(request);
-  if (!isManager || !hasKey || !isSignedBy(identity.publicKey, text, signature)) {
+  if (
+    !isManager ||
+    !hasKey ||
+    !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
+  ) {
     const message = `Host ${host} has not been promoted with this key`;
     throw new SkeinError('forbidden', message, { facts: { faultCode: 'not_promoted' } });
   }
