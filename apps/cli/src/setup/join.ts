@@ -186,7 +186,7 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const { seenAddress = address, hostsWithoutTunnel, needsTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
   const dnsName = dnsNameOf(options) || undefined;
-  const place = { hostId, address, managers, dnsName, publicAddress, isBehindNat: true };
+  const place = { hostId, address, managers, dnsName, publicAddress, isBehindNat: true } as const;
   await checkDnsName(steps, place, true);
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
   if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
