@@ -58,13 +58,11 @@ export function agentSettings(choices: AgentChoices): Settings {
     ...(hasAuthority ? { SKEIN_NATS_CA: authorityPath } : {}),
     SKEIN_STATE_DIR: stateDir,
     ...(pairs.length === 0 ? {} : { SKEIN_HOST_LABELS: pairs.join(',') }),
-    ...(hasDocker
-      ? {
-          SKEIN_DOCKER_SOCKET: dockerSocket,
-          SKEIN_PLUGIN_SOCKET: pluginSocket,
-          SKEIN_HOST_RESOLVER: 'true',
-        }
-      : {}),
+    ...(hasDocker && {
+      SKEIN_DOCKER_SOCKET: dockerSocket,
+      SKEIN_PLUGIN_SOCKET: pluginSocket,
+      SKEIN_HOST_RESOLVER: 'true',
+    }),
   };
 }
 
@@ -81,10 +79,8 @@ export function unitText(
 ): string {
   for (const path of [home, node, natsServer]) {
     if (/^[\w./+@-]+$/.test(path)) continue;
-    throw new SkeinError(
-      'invalid_request',
-      `The path '${path}' contains characters that a systemd unit cannot use`,
-    );
+    const message = `The path '${path}' contains characters that a systemd unit cannot use`;
+    throw new SkeinError('invalid_request', message);
   }
   return template
     .replaceAll('/opt/skein/', `${home}/`)

@@ -136,9 +136,8 @@ export class ServiceProcess {
   #startError(how: string): SkeinError {
     const { name } = this.spec;
     const log = join(this.options.logDir, `${name}.log`);
-    return new SkeinError('unavailable', `${name} ${how}${lastWords(log)}; see ${log}`, {
-      facts: { process: name, log },
-    });
+    const message = `${name} ${how}${lastWords(log)}; see ${log}`;
+    return new SkeinError('unavailable', message, { facts: { process: name, log } });
   }
 
   /** Resolves when the process reports that it is ready. Rejects if it exits before. */
@@ -190,12 +189,8 @@ function killNow(pid: number): void {
 /** The last line of a log, or the error in it, to show to the user. */
 function lastWords(log: string): string {
   const line = readOwnFile(log).trim().split('\n').at(-1) ?? '';
-  const words = faultIn(line) ?? line;
-  return words === '' ? '' : ` (${words.slice(0, 300)})`;
-}
-
-/** Services log JSON. The message of an error includes those of its causes. */
-function faultIn(line: string): string | undefined {
+  // Services log JSON. The message of an error includes those of its causes.
   const entry = tryOr(() => JSON.parse(line) as { err?: { message?: string } }, null);
-  return entry?.err?.message;
+  const words = entry?.err?.message ?? line;
+  return words === '' ? '' : ` (${words.slice(0, 300)})`;
 }

@@ -63,19 +63,17 @@ export class LocalCluster {
   /** If the start of a temporary cluster fails, only the logs named in the error are kept. */
   static async start(options: StartOptions): Promise<LocalCluster> {
     if (options.single === true && (options.hosts !== 1 || options.managers !== 1)) {
-      throw new SkeinError('invalid_request', '--single supports only one manager and one host', {
-        field: 'single',
-      });
+      const message = '--single supports only one manager and one host';
+      throw new SkeinError('invalid_request', message, { field: 'single' });
     }
     if (options.hosts < 1 || options.hosts > maxHosts) {
-      throw new SkeinError('invalid_request', `hosts: expected 1 to ${maxHosts}`, {
-        field: 'hosts',
-      });
+      const message = `hosts: expected 1 to ${maxHosts}`;
+      throw new SkeinError('invalid_request', message, { field: 'hosts' });
     }
     const dataDir = join(records.runsDir(options.home), options.name);
     refuseSecond(options, dataDir);
     const { layout, launched } = await launchOnSockets(dataDir, options).catch((error: unknown) => {
-      const told = withKeptLogs(error, options.home, dataDir, options.ephemeral);
+      const told = withKeptLogs(error, dataDir, options);
       if (options.ephemeral) rmSync(dataDir, { recursive: true, force: true });
       updateClientFile(options.home);
       throw told;
@@ -83,19 +81,16 @@ export class LocalCluster {
     const { record, child } = launched;
     updateClientFile(options.home);
     const control = await ControlClient.connect(join(dataDir, 'control.sock'));
-    const { home, ephemeral } = options;
-    const cluster = new LocalCluster(
-      ...([record, layout.adminToken, control, home, child, ephemeral] as const),
-      layout.hosts.map(({ id }) => id),
-    );
+    const { home, ephemeral, signal } = options;
+    const token = layout.adminToken;
+    const hosts = layout.hosts.map(({ id }) => id);
+    const cluster = new LocalCluster(record, token, control, home, child, ephemeral, hosts);
     options.progress('waiting for the hosts');
-    await hostsUp(record.url, layout.adminToken, layout.hosts.length, options.signal).catch(
-      async (error: unknown) => {
-        const told = withKeptLogs(error, options.home, dataDir, options.ephemeral);
-        await cluster.stop();
-        throw told;
-      },
-    );
+    await hostsUp(record.url, token, hosts.length, signal).catch(async (error: unknown) => {
+      const told = withKeptLogs(error, dataDir, options);
+      await cluster.stop();
+      throw told;
+    });
     return cluster;
   }
 
@@ -192,7 +187,7 @@ export function keepLogs(home: string, dataDir: string): string {
 }
 
 /** Replaces paths in an error that point into the deleted data folder by those of the saved logs. */
-function withKeptLogs(error: unknown, home: string, dataDir: string, ephemeral: boolean): unknown {
+function withKeptLogs(error: unknown, dataDir: string, { home, ephemeral }: StartOptions): unknown {
   const logs = join(dataDir, 'logs');
   if (!ephemeral || !(error instanceof SkeinError) || !existsSync(logs)) return error;
   const kept = keepLogs(home, dataDir);

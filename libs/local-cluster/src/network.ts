@@ -34,9 +34,8 @@ async function stage(
     return stdout;
   } catch (error) {
     const words = (error as { stderr?: string }).stderr?.trim() || (error as Error).message;
-    throw new SkeinError('unavailable', `Failed to ${step}: ${words}`, {
-      facts: { step, program, args },
-    });
+    const message = `Failed to ${step}: ${words}`;
+    throw new SkeinError('unavailable', message, { facts: { step, program, args } });
   }
 }
 
@@ -64,14 +63,8 @@ export class Network {
 
   /** Mounts a private /run, so that the names of these network namespaces are not visible outside. Creates the underlay. */
   async prepare(): Promise<void> {
-    await stage('mount a private /run', this.programs.mount, [
-      '-t',
-      'tmpfs',
-      '-o',
-      'mode=755',
-      'tmpfs',
-      '/run',
-    ]);
+    const mountArgs = ['-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', '/run'];
+    await stage('mount a private /run', this.programs.mount, mountArgs);
     mkdirSync('/run/netns', { recursive: true });
     this.#keepResolverFile();
     await this.#all('create a VXLAN device', [

@@ -24,8 +24,7 @@ export async function remove({ api, out }: Session, name: string, options: Remov
   const plan = await send(true);
   const nothing = `${printableLine(name)} holds no token or device, and has created none. \`skein access list\` shows all names.`;
   if (dryRun || plan.removed.length === 0) {
-    out.show(plan, () => `${tableOf(out, plan.removed, nothing)}\n\n${remainingText(plan)}`);
-    return;
+    return out.show(plan, () => `${tableOf(out, plan.removed, nothing)}\n\n${remainingText(plan)}`);
   }
   if (!yes) out.note(tableOf(out, plan.removed, nothing));
   if (!(await demandConsent(`End all of these, to remove ${name}?`, yes))) return;
@@ -42,7 +41,7 @@ export async function remove({ api, out }: Session, name: string, options: Remov
   const hint =
     'A device may reach the containers there until the agent reaches a manager. To be sure, shut the host down.';
   const message = `The removal of a device is not confirmed by ${hosts}`;
-  throw new SkeinError('deadline_exceeded', message, { facts: { hint } });
+  throw new SkeinError('deadline_exceeded', message, { hint });
 }
 
 function tableOf(out: Session['out'], entries: readonly AccessEntry[], empty: string): string {

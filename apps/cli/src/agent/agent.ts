@@ -133,10 +133,8 @@ async function startAgent(): Promise<void> {
 export function uninstall(out: Output, { dryRun = false, root, purge }: UninstallOptions): void {
   const found = foundIn(root);
   if (found(manifestPath) === null) {
-    throw new SkeinError(
-      'agent_not_installed',
-      `No agent is installed on this machine: ${manifestPath} not found`,
-    );
+    const message = `No agent is installed on this machine: ${manifestPath} not found`;
+    throw new SkeinError('agent_not_installed', message);
   }
   const { remove, left } = planUninstall(readManifest(found), found);
   const isLive = root === '/';
@@ -153,7 +151,10 @@ export function uninstall(out: Output, { dryRun = false, root, purge }: Uninstal
     for (const command of after) run(command);
     // The Debian package's folder stays for the next configuration.
     const folders = found(packagedUnitPath) === null ? [stateDir, '/etc/skein'] : [stateDir];
-    for (const folder of [...folders, ...dropInPaths.map(dirname)]) removeEmpty(join(root, folder));
+    for (const folder of [...folders, ...dropInPaths.map(dirname)]) {
+      const full = join(root, folder);
+      if (existsSync(full) && readdirSync(full).length === 0) rmdirSync(full);
+    }
   }
   const removed = [...remove, manifestPath, ...(purge ? [stateDir] : [])];
   const stays = [...left, ...(purge ? [] : leftBehind(root, remove)), ...inUse];
@@ -248,10 +249,6 @@ function run(command: string): void {
   } catch (thrown) {
     throw new SkeinError('unavailable', `${command}: ${SkeinError.from(thrown).message}`);
   }
-}
-
-function removeEmpty(folder: string): void {
-  if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
 const namesIn = (folder: string): string[] => (existsSync(folder) ? readdirSync(folder) : []);

@@ -92,18 +92,15 @@ export async function restoreCluster(
     if (final.kept.length > 0) {
       const message =
         'The store of this backup is full, so it cannot keep closed what is closed now';
-      throw new SkeinError('no_space', message, { facts: { hint: 'Use an earlier backup.' } });
+      throw new SkeinError('no_space', message, { hint: 'Use an earlier backup.' });
     }
     steps.warn(
       'The store is full, so containers that started after the backup lose their addresses',
     );
   }
   const replaced = replaceStore(setup, loaded, options.epoch, key);
-  const epoch = await steps.run(
-    'restoring the store',
-    replaced,
-    () => `Restored the store on ${hostId}`,
-  );
+  const done = (): string => `Restored the store on ${hostId}`;
+  const epoch = await steps.run('restoring the store', replaced, done);
   const missing = await out.progress('waiting for the other managers', untilVoters(others, epoch));
   const back = others.map(({ id }) => id).filter((id) => !missing.includes(id));
   if (back.length > 0) steps.done(`Copied it to ${back.join(', ')}`);
@@ -145,14 +142,11 @@ function managersAfter({ host }: HostSetup, { store }: LoadedBackup) {
   const { hostId: id } = host;
   const address = listedAddressOf(host);
   const own = { ...saved.find((each) => each.id === id), id, address, state: 'active' } as const;
-  if (
-    !isKnown({ ...own, publicKey: publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk')))) })
-  ) {
+  const publicKey = publicKeyOf(Buffer.from(readValue(join(stateDir, 'host.nk'))));
+  if (!isKnown({ ...own, publicKey })) {
     const message = `The backup is of another cluster, or from before ${id} joined`;
-    throw new SkeinError('invalid_request', message, {
-      field: 'file',
-      facts: { hint: 'Restore it on a manager that was a host at that time.' },
-    });
+    const hint = 'Restore it on a manager that was a host at that time.';
+    throw new SkeinError('invalid_request', message, { field: 'file', hint });
   }
   const others = saved.filter((each) => each.id !== id);
   const newer = others.filter((each) => !isKnown(each)).map((each) => each.id);
@@ -193,7 +187,7 @@ async function statusIn(epoch: number) {
   if (cluster.epoch === epoch && cluster.leaderId !== null) return cluster;
   const hint =
     "See journalctl -u 'skein@*'. If other managers have a higher epoch, repeat with --epoch.";
-  throw new SkeinError('unavailable', 'The restored store does not answer', { facts: { hint } });
+  throw new SkeinError('unavailable', 'The restored store does not answer', { hint });
 }
 
 /** Waits until the managers are voters. Returns the ids of those that are not voters at the deadline. */

@@ -51,11 +51,8 @@ export async function restore(out: Output, file: string, options: RestoreOptions
       : replicaTarget(options.dataDir, options, loaded);
   const epoch = await epochFor(target, loaded, options.epoch);
   // Each replica is restored separately, and all must get the same state. So the plan depends only on the backup.
-  const { writes, reopened } = planProtections(
-    loaded.header,
-    recordsOfBackup(loaded.store),
-    undefined,
-  );
+  const records = recordsOfBackup(loaded.store);
+  const { writes, reopened } = planProtections(loaded.header, records, undefined);
   const plan = {
     file,
     takenAt: loaded.header.takenAt,
@@ -115,10 +112,9 @@ function localTarget(home: string): Target {
   const dataDir = join(runsDir(home), localName);
   const path = join(dataDir, 'layout.json');
   if (!existsSync(path)) {
-    throw new SkeinError('invalid_request', 'Local cluster not found; give a --data-dir', {
-      field: 'data-dir',
-      facts: { hint: `Create a local cluster with ${commandName(home)} up.` },
-    });
+    const message = 'Local cluster not found; give a --data-dir';
+    const hint = `Create a local cluster with ${commandName(home)} up.`;
+    throw new SkeinError('invalid_request', message, { field: 'data-dir', hint });
   }
   const layout = JSON.parse(readOwnFile(path)) as LocalLayout;
   return {

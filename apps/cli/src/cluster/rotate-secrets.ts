@@ -35,18 +35,15 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
   const setup = readSetup();
   if (setup?.manager === undefined) {
     throw new SkeinError('invalid_request', 'This machine is not a manager', {
-      facts: {
-        hint: "Run it on a manager. If the cluster was set up by hand, run 'skein authority create FOLDER --renew admin-token' with the options of its first run, copy the new gateway.env to each manager, and restart the gateways.",
-      },
+      hint: "Run it on a manager. If the cluster was set up by hand, run 'skein authority create FOLDER --renew admin-token' with the options of its first run, copy the new gateway.env to each manager, and restart the gateways.",
     });
   }
   if (options.all === true) return replaceAllSecrets(steps, options.without ?? []);
   const secrets = await changeSecrets(({ manager }) => {
     if (!isInterrupted(manager.secrets, savedList().rollout))
       return withNewAdminToken(manager.secrets, Date.now());
-    throw new SkeinError('change_in_progress', 'The replacement of all secrets is not finished', {
-      facts: { hint: 'Run this command with --all.' },
-    });
+    const message = 'The replacement of all secrets is not finished';
+    throw new SkeinError('change_in_progress', message, { hint: 'Run this command with --all.' });
   });
   await managerNeeds.untilReady();
   const own = { ...managerGateway(), token: secrets.keys.adminToken };
@@ -59,10 +56,8 @@ export async function rotateSecrets(out: Output, options: RotateOptions): Promis
       // A manager behind NAT may not reach its own public address.
       const url = id === hostId ? own.url : `https://${hostAndPort(address, ports.gateway)}`;
       const gateway = new Api({ ...own, url }, 1);
-      return out.progress(
-        `checking ${id}`,
-        untilAnswered(() => gateway.get('/v1/managers')),
-      );
+      const answer = untilAnswered(() => gateway.get('/v1/managers'));
+      return out.progress(`checking ${id}`, answer);
     },
   });
   out.show({ warnings: steps.warnings }, () => `The new admin token is in ${managerFile}.`);
@@ -102,5 +97,5 @@ export async function updateManagers(
   if (faults.length === 0) return;
   const message = `The old admin token may still work on these managers:\n  ${faults.join('\n  ')}`;
   const hint = `The new token is in ${managerFile}. A manager fetches it within an hour of reaching another. To be sure, remove the cause and run this command again.`;
-  throw new SkeinError('unavailable', message, { facts: { hint } });
+  throw new SkeinError('unavailable', message, { hint });
 }

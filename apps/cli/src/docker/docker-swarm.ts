@@ -77,10 +77,8 @@ export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions):
 async function ask(socket: string, method: string, path: string, also?: number) {
   const answer = await askEngine(socket, method, path);
   if (answer.status < 300 || answer.status === also) return answer;
-  throw new SkeinError(
-    'unavailable',
-    `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`,
-  );
+  const message = `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`;
+  throw new SkeinError('unavailable', message);
 }
 
 async function createPlugin(socket: string): Promise<void> {
@@ -120,7 +118,7 @@ async function disablePlugin(socket: string): Promise<void> {
   const message = "Services still have containers with Skein's networks on this node";
   const hint =
     'Remove these services, or move their containers away: docker node update --availability drain NODE. If you have just done so, try again in a few seconds.';
-  throw new SkeinError('network_in_use', message, { facts: { hint } });
+  throw new SkeinError('network_in_use', message, { hint });
 }
 
 /**

@@ -70,9 +70,8 @@ function stillBusy(host: string, backends: HostBackends, limitMs: number): Skein
       ? `${host} still has ${counted(connections, 'open connection')}: ${busy.join(', ')}`
       : `these hosts may still send connections to ${host}: ${behind.join(', ')}`;
   const hint = `The host stays drained. Repeat the command to wait longer, or go on: clients that keep idle connections must then open new ones.`;
-  return new SkeinError('deadline_exceeded', `After ${formatDuration(limitMs)}, ${what}`, {
-    facts: { connections, hint },
-  });
+  const message = `After ${formatDuration(limitMs)}, ${what}`;
+  return new SkeinError('deadline_exceeded', message, { facts: { connections, hint } });
 }
 
 function drainedText(host: string, { serving, withdrawn }: HostBackends): Lines {
@@ -99,7 +98,7 @@ export async function undrain({ api, out }: Session, host: string): Promise<void
       if (!hasWaiting(now)) return now;
       const message = `${now.name} is no longer drained, but has not started all its containers yet`;
       const hint = `See skein host show ${now.name}, and journalctl -u skein-agent on that host.`;
-      return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+      return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
     });
   };
   const now = await out.progress('starting the containers that have waited', untilStarted());

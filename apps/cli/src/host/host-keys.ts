@@ -21,10 +21,8 @@ export async function list({ api, out }: Session) {
 
 export async function rotate(session: Session, named: string[], options: { wait?: number }) {
   const { api, out } = session;
-  const { hosts } = await api.post(
-    '/v1/host-keys:rotate',
-    named.length > 0 ? { hosts: named } : {},
-  );
+  const body = named.length > 0 ? { hosts: named } : {};
+  const { hosts } = await api.post('/v1/host-keys:rotate', body);
   const keys = await follow(session, new Set(hosts), options.wait ?? defaultWaitSeconds);
   out.show({ keys }, () => {
     if (keys.length > 0) return `rotated ${counted(keys.length, 'key')}: ${hostNames(keys)}`;
@@ -45,7 +43,7 @@ function follow({ api, out }: Session, hosts: ReadonlySet<string>, waitSeconds: 
     const message = `After ${waitSeconds} s, the old keys of ${hostNames(left)} are still accepted: ${detail}`;
     const hint =
       'The cluster keeps trying; see `skein host keys`. Both UDP ports of the tunnel must be open, and the agents must run.';
-    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+    return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
   }).finally(() => bar.end());
 }
 

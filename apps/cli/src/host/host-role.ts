@@ -47,12 +47,8 @@ export async function demote({ api, out }: Session, reference: string, options: 
   const { host } = started;
   const isDone = (own?: ManagerView): boolean =>
     own === undefined || (own.state === 'left' && !own.isUp);
-  const managers = await follow(
-    { api: withOthers(api, started.managers), out },
-    host,
-    options,
-    isDone,
-  );
+  const session = { api: withOthers(api, started.managers), out };
+  const managers = await follow(session, host, options, isDone);
   if (managers.some(({ id }) => id === host)) {
     out.note(
       `${host} is down, and deletes its secrets when it is back. If it is lost: skein host remove ${host}`,
@@ -86,14 +82,14 @@ async function follow(
     const own = managers.find(({ id }) => id === host);
     if (isDone(own)) return managers;
     if (own?.fault !== undefined && !own.isCurrent) {
-      throw new SkeinError('unavailable', `${host}: ${own.fault}`, { facts: { hint } });
+      throw new SkeinError('unavailable', `${host}: ${own.fault}`, { hint });
     }
     if (own?.waitsFor !== undefined && own.waitsFor !== shown) {
       shown = own.waitsFor;
       out.note(`${host}: waiting for ${shown}`);
     }
     const message = `Timed out after ${wait} s: ${host} waits for ${shown ?? 'its upkeep'}`;
-    return new NotYet(new SkeinError('deadline_exceeded', message, { facts: { hint } }));
+    return new NotYet(new SkeinError('deadline_exceeded', message, { hint }));
   });
 }
 

@@ -43,7 +43,7 @@ export async function list({ api, out }: Session) {
 
 export async function show(session: Session, host: string) {
   const found = await session.api.get('/v1/hosts/{host}', { host });
-  const { faults = [] } = found;
+  const { faults = [], features } = found;
   const pathMtus = (found.pathMtus ?? []).map((path) => `${path.mtu} to ${path.host}`);
   await showWithProblems(session, found, { host: found.id }, () =>
     fields([
@@ -58,7 +58,7 @@ export async function show(session: Session, host: string) {
       ['udp blocked', blockedText(found.udpBlockedFrom)],
       ['underlay mtu', [found.underlayMtu, ...pathMtus].join(', ')],
       ['version', versionOf(found)],
-      ['features', featuresText(found)],
+      ['features', features?.length === 0 ? 'none' : features?.join(', ')],
       ...lackTexts(found).map((text): [string, string] => ['lacks', text]),
       ['own labels', labelsText(found.labels)],
       ['trusted labels', labelsText(found.trustedLabels)],
@@ -85,14 +85,8 @@ export async function update(
   if (Object.keys(trustedLabels).length === 0)
     throw new SkeinError('invalid_request', 'Nothing to change: use --label or --remove-label');
   const done = await api.patch('/v1/hosts/{host}', { trustedLabels }, { host });
-  out.show(
-    done,
-    () => `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`,
-  );
-}
-
-function featuresText({ features }: HostView): string | undefined {
-  return features?.length === 0 ? 'none' : features?.join(', ');
+  const text = `trusted labels of ${done.name}: ${labelsText(done.trustedLabels) ?? 'none'}`;
+  out.show(done, () => text);
 }
 
 /** Undefined if no frames were dropped. */
@@ -116,8 +110,7 @@ export async function remove(
     for (const warning of await egressLosses(api, host)) warn(out, warning);
   if (options.dryRun === true) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
-    out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
-    return;
+    return out.show(preview, () => holdingsText(out, preview, 'the host has no endpoints'));
   }
   if (isAsked) {
     const { preview } = await api.delete('/v1/hosts/{host}', { host, dryRun: true });
@@ -130,11 +123,10 @@ export async function remove(
   if (!(await demandConsent(question, options.yes))) return;
   const gone = await api.delete('/v1/hosts/{host}', { host });
   out.show(gone, () => `host ${host} and ${counted(gone.releasedEndpoints, 'endpoint')} removed`);
-  if (gone.devices)
-    warn(
-      out,
-      `these devices entered through ${host}, and are removed too: ${gone.devices.join(', ')}. Add each again with \`skein device add\`, and give it the new file`,
-    );
+  if (gone.devices) {
+    const warning = `these devices entered through ${host}, and are removed too: ${gone.devices.join(', ')}. Add each again with \`skein device add\`, and give it the new file`;
+    warn(out, warning);
+  }
   if (gone.hasSecrets)
     warn(out, `${host} ${managerAdvice.removed}: skein cluster rotate-secrets --all`);
 }

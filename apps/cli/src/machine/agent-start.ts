@@ -62,9 +62,8 @@ export async function waitUntilUp(
     const error = await logged();
     askingMs = performance.now() - askedAtMs;
     if (error?.isFinal === true) throw notUp(error.text);
-    const { code, message, facts } = notUp(
-      status?.trouble ?? error?.text ?? 'the agent does not answer',
-    );
+    const cause = status?.trouble ?? error?.text ?? 'the agent does not answer';
+    const { code, message, facts } = notUp(cause);
     return new NotYet(new NotUpYet(code, message, { facts }));
   });
 }
@@ -72,5 +71,5 @@ export async function waitUntilUp(
 export function notUp(cause: string): SkeinError {
   const hint = `The agent keeps trying; its log: journalctl -u ${agentUnit}. To change an option, run this command again.`;
   const message = `The agent is installed, but its host is not up: ${cause}`;
-  return new SkeinError('unavailable', message, { facts: { hint } });
+  return new SkeinError('unavailable', message, { hint });
 }

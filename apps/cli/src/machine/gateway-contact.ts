@@ -97,10 +97,8 @@ function rootIn(first: DetailedPeerCertificate, fingerprint: string): string | u
 function wrongClock(aheadMs: number, manager: string): SkeinError {
   const minutes = Math.round(Math.abs(aheadMs) / 60_000);
   const amount = minutes < 120 ? `${minutes} minutes` : `${Math.round(minutes / 60)} hours`;
-  return checkFailed(
-    `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`,
-    'Correct the wrong one, and let both follow a time server.',
-  );
+  const message = `The clock of this machine is ${amount} ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${manager}`;
+  return checkFailed(message, 'Correct the wrong one, and let both follow a time server.');
 }
 
 const reasons: Readonly<Record<string, string>> = {
@@ -147,8 +145,7 @@ export function connectionFault(
   { address: host, port }: Omit<Listener, 'name'>,
   from?: string,
 ): Promise<string | undefined> {
-  const own = from === undefined ? {} : { localAddress: from };
-  const socket = createConnection({ host, port, timeout: connectTimeoutMs, ...own });
+  const socket = createConnection({ host, port, timeout: connectTimeoutMs, localAddress: from });
   return new Promise<string | undefined>((resolve) => {
     socket.on('connect', () => resolve(undefined)).on('timeout', () => resolve('no answer'));
     socket.on('error', (error) => resolve(reasonOf(error)));

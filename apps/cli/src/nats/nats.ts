@@ -52,10 +52,8 @@ export async function credentials(
   const ca = join(root, authorityPath);
   const inboxPrefix = inboxPrefixOf('viewer');
   const command = shellCommand`nats context add skein --server ${servers} --creds ${file} --tlsca ${ca} --inbox-prefix ${inboxPrefix} --select`;
-  out.show(
-    { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command },
-    () => command,
-  );
+  const result = { file, expiresAt, servers: servers.split(','), ca, inboxPrefix, command };
+  out.show(result, () => command);
   out.note(
     `\nwrote ${file}, valid until ${time(expiresAt)}; for another machine, copy it and ${ca}`,
   );
@@ -80,7 +78,7 @@ function readManager(root: string) {
   if (setup?.manager !== undefined) return { host: setup.host, secrets: setup.manager.secrets };
   const hint =
     "Run this as root on a manager. A local cluster, and one that was set up by hand, has 'people.creds' instead.";
-  throw new SkeinError('invalid_request', 'This machine is not a manager', { facts: { hint } });
+  throw new SkeinError('invalid_request', 'This machine is not a manager', { hint });
 }
 
 /** Replaces only a file that this command has written, and never one such as a service's credentials. */

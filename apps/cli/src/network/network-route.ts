@@ -7,7 +7,8 @@ import { egressRouteText, leavesOutSenders, parseEgressRoute, routePrefixOf } fr
 import { egressGroupsOf, egressSentence, SelectorIndex, type EgressRoute } from '@skein/share';
 import type { Session } from '../framework/session';
 import { programmedText, warn } from '../output/texts';
-import { change, warnOfEgress } from './network';
+import { egressWarnings } from '../output/ways-out';
+import { change } from './network';
 
 interface AddOptions {
   readonly via?: string;
@@ -21,9 +22,8 @@ interface AddOptions {
 export async function add(session: Session, network: string, given: string, options: AddOptions) {
   const prefix = routePrefixOf(given);
   const route = egressRouteIn(prefix, options);
-  const { routes = {}, egressRoutes = {} } = await session.api.get('/v1/networks/{network}', {
-    network,
-  });
+  const found = await session.api.get('/v1/networks/{network}', { network });
+  const { routes = {}, egressRoutes = {} } = found;
   const former = egressRoutes[prefix];
   if (former && !options.replace) demandNoLoss(`${network} has the route ${prefix}`, former, route);
   const body = {
@@ -36,7 +36,7 @@ export async function add(session: Session, network: string, given: string, opti
   const text = `${prefix} ${route ? egressSentence(route) : `goes through ${options.via}`}`;
   session.out.show(made, () => `${text}, programmed ${programmedText(made.behind)}`);
   if (route === undefined) return;
-  await warnOfEgress(session, made);
+  for (const warning of await egressWarnings(session.api, made.name)) warn(session.out, warning);
   for (const warning of await unusedWarnings(session, made, prefix, route))
     warn(session.out, warning);
   if (route.source !== undefined)
@@ -120,8 +120,6 @@ export async function remove(
     throw new SkeinError('invalid_request', message);
   }
   const made = await change(session, network, { [field]: { [prefix]: null } }, wait);
-  session.out.show(
-    made,
-    () => `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`,
-  );
+  const text = `deleted the route to ${prefix}, programmed ${programmedText(made.behind)}`;
+  session.out.show(made, () => text);
 }

@@ -10,7 +10,7 @@ import { labelChanges } from '../framework/command-options';
 import { invalidField } from '../framework/invalid-field';
 import { optionLines } from './network-options';
 import { demandConsent, type Session } from '../framework/session';
-import { egressWarnings, wayOutWarnings } from '../output/ways-out';
+import { wayOutWarnings } from '../output/ways-out';
 import { showWithProblems } from '../problem/shown-problems';
 
 export interface CreateOptions extends HostOptions {
@@ -97,12 +97,8 @@ export async function update(session: Session, network: string, options: UpdateO
   }
   const { mtu, label, removeLabel, ...rest } = given;
   const labels = labelChanges({ label, removeLabel });
-  const body = {
-    ...confinedWithoutOutbound(rest),
-    ...rest,
-    mtu: mtu === 'auto' ? null : mtu,
-    labels,
-  };
+  const fixedMtu = mtu === 'auto' ? null : mtu;
+  const body = { ...confinedWithoutOutbound(rest), ...rest, mtu: fixedMtu, labels };
   // That module loads schemas, which would slow down the other commands of this file.
   const { lostAddressWarnings } = await import('./lost-addresses');
   const lostAddresses = await lostAddressWarnings(session.api, network, options.services);
@@ -125,17 +121,11 @@ export function demandStagesPassed(made: NetworkView & { readonly behind: string
 export async function warnOfPolicy({ api, out }: Session, network: NetworkView): Promise<void> {
   const { name, policy, confined, outbound, internal } = network;
   if (confined && !outbound && !internal) {
-    warn(
-      out,
-      `No container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``,
-    );
+    const warning = `No container of ${name} reaches the outside, not even through Docker's bridge. To audit and allow outbound traffic, run \`skein network update ${name} --outbound\``;
+    warn(out, warning);
   }
   for (const warning of policy === 'deny' ? await wayOutWarnings(api, name) : [])
     warn(out, warning);
-}
-
-export async function warnOfEgress({ api, out }: Session, network: NetworkView): Promise<void> {
-  for (const warning of await egressWarnings(api, network.name)) warn(out, warning);
 }
 
 export async function change({ api, out }: Session, network: string, body: object, wait?: number) {

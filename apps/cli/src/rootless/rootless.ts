@@ -93,18 +93,16 @@ export async function remove(out: Output, name: string, options: RemoveOptions):
     ];
     if (known === undefined || lacking.length > 0) {
       const what = known === undefined ? 'on this machine' : `for ${lacking.join(', ')}`;
-      const facts = { hint: '`skein rootless list` shows the permissions.' };
-      throw new SkeinError('invalid_request', `${user} has no permission ${what}`, { facts });
+      const hint = '`skein rootless list` shows the permissions.';
+      throw new SkeinError('invalid_request', `${user} has no permission ${what}`, { hint });
     }
     const isWhole = given.networks.length + given.ports.length === 0;
     const networks = known.networks.filter((own) => !isWhole && !given.networks.includes(own));
     const ports = known.ports.filter((own) => !given.ports.includes(own));
     const next = networks.length === 0 ? [] : [{ ...known, networks, ports }];
     if (next.length === 0) await closePodman(known.uid);
-    await out.progress(
-      `removing ${user}`,
-      save([...before.filter((own) => own !== known), ...next]),
-    );
+    const others = before.filter((own) => own !== known);
+    await out.progress(`removing ${user}`, save([...others, ...next]));
     return next[0];
   });
   out.show({ user, networks: left?.networks ?? [], ports: left?.ports ?? [] }, () =>
@@ -115,15 +113,11 @@ export async function remove(out: Output, name: string, options: RemoveOptions):
 }
 
 function permissionsOf({ network = [], port = [] }: RemoveOptions) {
-  const items = (texts: string[]): string[] =>
-    texts
-      .flatMap((given) =>
-        plainValue(given)
-          .toLowerCase()
-          .split(/[,\s]+/),
-      )
-      .filter(Boolean);
-  return { networks: items(network), ports: items(port).map(Number) };
+  const words = (given: string): string[] =>
+    plainValue(given)
+      .toLowerCase()
+      .match(/[^,\s]+/g) ?? [];
+  return { networks: network.flatMap(words), ports: port.flatMap(words).map(Number) };
 }
 
 async function accountOf(name: string): Promise<Pick<Admission, 'user' | 'uid'>> {
@@ -154,10 +148,7 @@ async function save(admissions: readonly Admission[]): Promise<void> {
   const socket = createConnection({ path, signal: AbortSignal.timeout(followWithinMs) });
   const answer = await text(socket).catch(String);
   if (answer === 'done') return;
-  const facts = {
-    hint: 'The agent follows the saved permissions when it runs: see `skein doctor`.',
-  };
-  throw new SkeinError('unavailable', `The agent has not confirmed the change: ${answer}`, {
-    facts,
-  });
+  const hint = 'The agent follows the saved permissions when it runs: see `skein doctor`.';
+  const message = `The agent has not confirmed the change: ${answer}`;
+  throw new SkeinError('unavailable', message, { hint });
 }

@@ -93,13 +93,8 @@ async function setUpMember(
   const existing = readSetup();
   const isUp = existing !== undefined && isInCluster(await askAgent(stateDir));
   const isCutOff = existing?.host.role === 'worker' && !isUp;
-  if (
-    existing !== undefined &&
-    token !== undefined &&
-    !isCutOff &&
-    !isOfOwnCluster(existing, token)
-  )
-    throw ofAnotherCluster(existing);
+  const hasBoth = existing !== undefined && token !== undefined;
+  if (hasBoth && !isCutOff && !isOfOwnCluster(existing, token)) throw ofAnotherCluster(existing);
   const placed = existing && { ...existing, host: await checkMove(steps, existing, options) };
   const isMove = placed !== undefined && hasMoved(existing!.host, placed.host);
   let setup = placed ?? (await check(steps, token!, options));
@@ -109,11 +104,7 @@ async function setUpMember(
   // Only a starting agent asks for a credential at once.
   if (existing !== undefined && !isUp) await systemctl('stop', agentUnit);
   if (existing !== undefined) setup = await moveHost({ ...setup, host: existing.host }, setup.host);
-  await setUpHost(
-    setup,
-    token === undefined ? {} : { joinToken: token.joinToken },
-    hostNeeds(steps),
-  );
+  await setUpHost(setup, { joinToken: token?.joinToken }, hostNeeds(steps));
   return { ...found, setup };
 }
 
@@ -135,7 +126,7 @@ const ofAnotherCluster = ({ host }: HostSetup): SkeinError =>
   new SkeinError(
     'already_set_up',
     `This machine is already a ${host.role} of another cluster, ${host.clusterId}`,
-    { facts: { hint: 'If that cluster has replaced its secrets since, create a new token.' } },
+    { hint: 'If that cluster has replaced its secrets since, create a new token.' },
   );
 
 /** Refreshes the setup of a worker that is not up. It may have been removed, or have missed new addresses, managers or secrets. */
@@ -195,17 +186,12 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   const { seenAddress = address, hostsWithoutTunnel, needsTunnel } = enrolment;
   const publicAddress = seenAddress === address ? undefined : seenAddress;
   const dnsName = dnsNameOf(options) || undefined;
-  await checkDnsName(
-    steps,
-    { hostId, address, managers, dnsName, publicAddress, isBehindNat: true },
-    true,
-  );
+  const place = { hostId, address, managers, dnsName, publicAddress, isBehindNat: true } as const;
+  await checkDnsName(steps, place, true);
   const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
   if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
-    throw checkFailed(
-      'There is NAT between this machine and other hosts, so it needs WireGuard',
-      'Install the kernel module wireguard, or the package wireguard-go.',
-    );
+    const message = 'There is NAT between this machine and other hosts, so it needs WireGuard';
+    throw checkFailed(message, 'Install the kernel module wireguard, or the package wireguard-go.');
   }
   if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
     throw checkFailed(
@@ -231,10 +217,8 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   for (const fault of (await out.progress('checking ports', reached)).flat()) steps.warn(fault);
   const probe = (probePorts: number[]) => api.post('/v1/enrolments', { ...request, probePorts });
   if (publicAddress === undefined) {
-    await out.progress(
-      'checking ports',
-      demandDatagrams(contact, [ports.gossip, ports.vxlan], probe),
-    );
+    const arrived = demandDatagrams(contact, [ports.gossip, ports.vxlan], probe);
+    await out.progress('checking ports', arrived);
   } else steps.done(`This machine is behind NAT, at ${publicAddress}`);
   for (const { network, route } of enrolment.overlaps) {
     steps.warn(

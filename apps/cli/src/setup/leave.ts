@@ -21,14 +21,13 @@ import { isCopyOfManager } from './move';
 import { demandRootAndSystemd } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 
-export interface LeaveOptions {
-  readonly force?: boolean;
-  readonly yes?: boolean;
-}
-
 const answerMs = 5_000;
 
-export async function leave(out: Output, { force = false, yes }: LeaveOptions): Promise<void> {
+export async function leave(
+  out: Output,
+  options: { force?: boolean; yes?: boolean },
+): Promise<void> {
+  const { force = false, yes } = options;
   const steps = new Steps(out);
   demandRootAndSystemd();
   const needs = hostNeeds(steps);
@@ -36,19 +35,13 @@ export async function leave(out: Output, { force = false, yes }: LeaveOptions): 
   if (unfinished !== undefined) {
     const { hostId } = unfinished.setup.host;
     const result = { hostId, isRemoved: false, left: unfinished.left, warnings: steps.warnings };
-    return steps.out.show(
-      result,
-      () =>
-        `\nAn earlier command was interrupted, and its files are removed now. If the cluster still lists this host: skein host remove ${hostId}`,
-    );
+    const text = `\nAn earlier command was interrupted, and its files are removed now. If the cluster still lists this host: skein host remove ${hostId}`;
+    return steps.out.show(result, () => text);
   }
   const setup = readSetup();
   if (setup === undefined) {
-    throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', {
-      facts: {
-        hint: "An agent from 'skein agent install' is removed with 'skein agent uninstall'.",
-      },
-    });
+    const hint = "An agent from 'skein agent install' is removed with 'skein agent uninstall'.";
+    throw new SkeinError('agent_not_installed', 'This machine has not joined a cluster', { hint });
   }
   const { hostId, role } = setup.host;
   const isLast = role === 'manager' && (await isLastManager(setup.host));
@@ -56,7 +49,7 @@ export async function leave(out: Output, { force = false, yes }: LeaveOptions): 
   const rootKeys = join(configFolder, rootKeysName);
   if (existsSync(rootKeys) && !force) {
     throw new SkeinError('host_in_use', `Host ${hostId} still has the root keys of its cluster`, {
-      facts: { hint: `Move ${rootKeys} to a safe place, or add --force to delete it.` },
+      hint: `Move ${rootKeys} to a safe place, or add --force to delete it.`,
     });
   }
   const isCopy = await isCopyOfManager(setup);
@@ -91,5 +84,5 @@ function managerStays(hostId: string, isLast: boolean): SkeinError {
     ? 'To delete the cluster with all its networks, add --force.'
     : `First run: skein host demote ${hostId}`;
   const message = `Host ${hostId} is ${isLast ? 'the only' : 'a'} manager of its cluster`;
-  return new SkeinError('host_in_use', message, { facts: { hint } });
+  return new SkeinError('host_in_use', message, { hint });
 }

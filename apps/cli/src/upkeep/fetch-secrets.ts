@@ -58,11 +58,9 @@ async function newestOf<Reply extends { readonly generation?: number }>(
     try {
       found.push(await fetch(gateway));
     } catch (thrown) {
-      const {
-        message,
-        facts: { faultCode },
-      } = SkeinError.from(thrown);
-      faults.push(`${id}: ${message}`);
+      const error = SkeinError.from(thrown);
+      const { faultCode } = error.facts;
+      faults.push(`${id}: ${error.message}`);
       if (faultCode !== undefined) facts = { faultCode };
     }
   };
@@ -71,7 +69,6 @@ async function newestOf<Reply extends { readonly generation?: number }>(
   );
   const [newest] = found.sort((one, other) => (other.generation ?? 0) - (one.generation ?? 0));
   if (newest !== undefined) return newest;
-  throw new SkeinError('unavailable', `No manager has given its secrets (${faults.join('; ')})`, {
-    facts,
-  });
+  const message = `No manager has given its secrets (${faults.join('; ')})`;
+  throw new SkeinError('unavailable', message, { facts });
 }

@@ -31,9 +31,8 @@ export function demandManager(
     !hasKey ||
     !isSignedBy(identity.publicKey, secretsRequestText(request), signature)
   ) {
-    throw new SkeinError('forbidden', `Host ${host} has not been promoted with this key`, {
-      facts: { faultCode: 'not_promoted' },
-    });
+    const message = `Host ${host} has not been promoted with this key`;
+    throw new SkeinError('forbidden', message, { facts: { faultCode: 'not_promoted' } });
   }
   demandRecent(request, nowMs);
 }

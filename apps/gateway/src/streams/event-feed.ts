@@ -77,10 +77,8 @@ export class EventFeed {
     takeOver: () => void,
   ): Promise<void> {
     if (this.#readers.size >= maxReaders) {
-      throw new SkeinError(
-        'overloaded',
-        `Too many event streams: the gateway already serves ${maxReaders}`,
-      );
+      const message = `Too many event streams: the gateway already serves ${maxReaders}`;
+      throw new SkeinError('overloaded', message);
     }
     const limitMs = this.sources.stallLimitMs ?? stallLimitMs;
     const reader = new Reader(response, request.prefix ?? '', limitMs);
@@ -106,7 +104,8 @@ export class EventFeed {
     this.#subscription ??= this.sources.subscribe((body, subject) => {
       const type = eventTypeOf(subject, body);
       if (type === undefined) return;
-      const event = { type, body: asRecord(body) };
+      const fields = typeof body === 'object' && body !== null ? body : {};
+      const event = { type, body: fields as Record<string, unknown> };
       for (const reader of this.#readers) reader.notify(event);
     });
   }
@@ -242,8 +241,4 @@ class Reader {
     if (!this.open || this.response.write(text)) return;
     if ((await untilDrained(this.response, this.limitMs)) === 'stalled') this.cutOff(tooSlow);
   }
-}
-
-function asRecord(body: unknown): Record<string, unknown> {
-  return typeof body === 'object' && body !== null ? (body as Record<string, unknown>) : {};
 }

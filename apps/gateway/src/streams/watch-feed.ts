@@ -34,10 +34,8 @@ export async function streamWatch(
   context: StreamContext,
 ): Promise<void> {
   if (readers >= maxWatchReaders) {
-    throw new SkeinError(
-      'overloaded',
-      `Too many watches: the gateway already serves ${maxWatchReaders}`,
-    );
+    const message = `Too many watches: the gateway already serves ${maxWatchReaders}`;
+    throw new SkeinError('overloaded', message);
   }
   readers += 1;
   const feed = new WatchFeed(asked, context);
@@ -135,10 +133,7 @@ class WatchFeed {
 
   #write(text: string): void {
     if (this.#isEnded) return;
-    if (this.#early !== undefined) {
-      this.#early.push(text);
-      return;
-    }
+    if (this.#early !== undefined) return void this.#early.push(text);
     // Only data from before this event counts: a single revision may exceed the limit, and would disconnect every client that resumes.
     const isTooSlow = this.#response.writableLength > maxWaitingBytes;
     this.#response.write(text);

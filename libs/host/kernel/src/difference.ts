@@ -4,7 +4,6 @@ import type {
   Chain,
   Destination,
   FastDevice,
-  Forwarding,
   ForwardingRow,
   KernelObject,
   Link,
@@ -34,8 +33,10 @@ export function differenceOf(wanted: KernelObject, found: KernelObject): Differe
   switch (wanted.kind) {
     case 'sysctl':
       return inFields(wanted, like(wanted), ['value']);
-    case 'forwarding':
-      return ofForwarding(wanted, like(wanted));
+    case 'forwarding': {
+      const { isOn } = like(wanted);
+      return wanted.isOn === isOn ? null : unequal('forwarding', wanted.isOn, isOn);
+    }
     case 'link':
       return ofLink(wanted, like(wanted));
     case 'port':
@@ -158,11 +159,8 @@ export function needsEndpoint({ endpoint }: Peer, found: Peer | undefined): bool
 }
 
 function ofSizes<T extends Link | PeerInterface>(wanted: T, found: T): Difference | null {
-  return inFields(
-    wanted,
-    found,
-    wanted.gsoMaxBytes === undefined ? ['mtu'] : ['mtu', 'gsoMaxBytes'],
-  );
+  const hasGsoLimit = wanted.gsoMaxBytes !== undefined;
+  return inFields(wanted, found, hasGsoLimit ? ['mtu', 'gsoMaxBytes'] : ['mtu']);
 }
 
 function ofInterface(wanted: PeerInterface, found: PeerInterface): Difference | null {
@@ -182,17 +180,12 @@ function hasRoute(routes: readonly Destination[], { prefix, gateway }: Destinati
   return routes.some((to) => to.prefix === prefix && (!gateway || to.gateway === gateway));
 }
 
-function ofForwarding(wanted: Forwarding, found: Forwarding): Difference | null {
-  return wanted.isOn === found.isOn ? null : unequal('forwarding', wanted.isOn, found.isOn);
-}
-
 function ofRow(wanted: ForwardingRow, found: ForwardingRow): Difference | null {
   const [vtep, foundVtep] = [wanted.tunnel?.destination, found.tunnel?.destination];
   if (vtep === foundVtep) {
     const [other] = staleDevices(wanted, found);
-    return (
-      inFields(wanted, found, ['port', 'isLocal']) ?? (other ? { reason: `row on ${other}` } : null)
-    );
+    const stale = other ? { reason: `row on ${other}` } : null;
+    return inFields(wanted, found, ['port', 'isLocal']) ?? stale;
   }
   // The kernel replaces a single VTEP in place. For a nexthop group it reports success without a change.
   const isInPlace = foundVtep === undefined || (vtep !== undefined && !foundVtep.includes(' '));

@@ -14,6 +14,8 @@ export interface ErrorBody {
 export interface SkeinErrorOptions {
   readonly field?: string;
   readonly facts?: Readonly<Record<string, unknown>>;
+  /** What the user can do about it. It becomes the fact `hint`. */
+  readonly hint?: string;
   readonly cause?: unknown;
 }
 
@@ -27,7 +29,8 @@ export class SkeinError extends Error {
     this.name = 'SkeinError';
     this.code = code;
     this.field = options.field;
-    this.facts = options.facts ?? {};
+    const { facts = {}, hint } = options;
+    this.facts = hint === undefined ? facts : { ...facts, hint };
   }
 
   get retryable(): boolean {
@@ -47,9 +50,8 @@ export class SkeinError extends Error {
   static fromBody(body: unknown): SkeinError {
     const candidate = body as Partial<ErrorBody> | null;
     if (typeof candidate?.code !== 'string' || !isErrorCode(candidate.code)) {
-      return new SkeinError('internal', 'The service returned an unknown error', {
-        facts: { body },
-      });
+      const message = 'The service returned an unknown error';
+      return new SkeinError('internal', message, { facts: { body } });
     }
     const { code, message, field, facts } = candidate;
     return new SkeinError(code, String(message ?? code), { field, facts });

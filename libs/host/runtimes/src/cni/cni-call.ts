@@ -129,11 +129,8 @@ export function readCall(text: string): CniCall {
   const { cniVersion: version, name, runtimeConfig = {}, prevResult: previous } = config;
   if (!versions.includes(version as (typeof versions)[number])) {
     const supported = `supported are ${versions.join(', ')}`;
-    throw new CniError(
-      cniCodes.unsupportedVersion,
-      `cniVersion ${version} is not supported`,
-      supported,
-    );
+    const message = `cniVersion ${version} is not supported`;
+    throw new CniError(cniCodes.unsupportedVersion, message, supported);
   }
   const known = commands.find((each) => each === command);
   if (known === undefined) throw badEnvironment('CNI_COMMAND');
@@ -207,10 +204,8 @@ function readConfig(text: string): z.output<typeof configSchema> {
   if (read.success) return read.data;
   const [issue] = read.error.issues;
   const field = issue?.path.join('.') ?? '';
-  throw new CniError(
-    cniCodes.badConfig,
-    `Network configuration: '${field}': ${issue?.message ?? 'invalid'}`,
-  );
+  const message = `Network configuration: '${field}': ${issue?.message ?? 'invalid'}`;
+  throw new CniError(cniCodes.badConfig, message);
 }
 
 function refuseUnsupported(
@@ -272,8 +267,5 @@ export function addressesIn({ previous = {}, ifname, netns }: CniCall): string[]
   const own = interfaces.findIndex(({ name, sandbox }) => name === ifname && sandbox === netns);
   return ips
     .filter((each) => each.interface === own)
-    .map(({ address }) => {
-      const read = parsePrefixedAddress(address);
-      return read.ok ? address : '';
-    });
+    .map(({ address }) => (parsePrefixedAddress(address).ok ? address : ''));
 }

@@ -19,31 +19,22 @@ export function hostPortsOf(
     const count = last?.count ?? 1;
     const isSameKind = last !== undefined && kindOf(last) === kindOf(next);
     if (isSameKind && next.port < last.port + count) continue;
-    if (
-      isSameKind &&
-      next.port === last.port + count &&
-      next.targetPort === last.targetPort + count
-    )
-      last.count = count + 1;
+    const isNextPort = isSameKind && next.port === last.port + count;
+    if (isNextPort && next.targetPort === last.targetPort + count) last.count = count + 1;
     else ranges.push(next);
   }
   if (ranges.length > maxHostPorts)
     throw refusal(`${ranges.length} ports and ranges`, `the limit is ${maxHostPorts}`);
   const clash = ranges.find((own) => taken.some((other) => portsOverlap(own, other)));
-  if (clash !== undefined)
-    throw refusal(
-      `${clash.port}/${clash.protocol}`,
-      'a service or another container has it on this host',
-    );
+  if (clash !== undefined) {
+    const message = `${clash.port}/${clash.protocol}`;
+    throw refusal(message, 'a service or another container has it on this host');
+  }
   return ranges;
 }
 
-function singlePort({
-  hostPort: port,
-  containerPort: targetPort,
-  protocol: text,
-  hostAddress,
-}: PublishedPort): SharedPort {
+function singlePort(published: PublishedPort): SharedPort {
+  const { hostPort: port, containerPort: targetPort, protocol: text, hostAddress } = published;
   const protocol = text.toLowerCase();
   if (protocol !== 'tcp' && protocol !== 'udp')
     throw refusal(`${port}/${protocol}`, 'only TCP and UDP are supported');
