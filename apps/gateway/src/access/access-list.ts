@@ -17,13 +17,15 @@ import {
   type AccessRemovalRequest,
   type HostIdentityRecord,
   type NatsCredentialRecord,
+  type Contract,
+  type ReplyOf,
+  type RequestOf,
 } from '@skein/contracts';
 import type { Store } from '@skein/store-client';
-import type { RouteContext } from '../routes/route';
 import { readManagers, readRecords } from '../stored-records';
 import { canEnd, entriesOf, findKept, labelOf, remainingOf } from './removal-plan';
 import type { TokenCache } from './token-cache';
-import { configuredAuthor, type TokenGrant } from './tokens';
+import { configuredAuthor, type Caller, type TokenGrant } from './tokens';
 
 export interface AccessListParts {
   readonly store: Store;
@@ -33,7 +35,12 @@ export interface AccessListParts {
 }
 
 /** The parts of a route's context that are needed here. */
-type Asking = Pick<RouteContext, 'ask' | 'caller' | 'requestId' | 'newId'>;
+interface Asking {
+  readonly ask: <C extends Contract>(contract: C, body: RequestOf<C>) => Promise<ReplyOf<C>>;
+  readonly caller: Caller;
+  readonly requestId: string;
+  readonly newId: (index?: number) => string;
+}
 
 /** The person may create more while the removal runs, but only until their tokens are revoked. */
 const maxRounds = 5;
@@ -86,10 +93,11 @@ export class AccessList {
     const removed: AccessEntry[] = [];
     const unconfirmed = new Set<string>();
     for (let round = 0; due.length > 0; round += 1) {
-      if (round === maxRounds) {
-        const message = `These are still there: ${due.map(labelOf).join(', ')}`;
-        throw new SkeinError('unavailable', message);
-      }
+      if (round === maxRounds)
+        throw new SkeinError(
+          'unavailable',
+          `These are still there: ${due.map(labelOf).join(', ')}`,
+        );
       for (const host of await this.#end(due, asking)) unconfirmed.add(host);
       removed.push(...due);
       due = dueOf(await this.list(asking.ask));
