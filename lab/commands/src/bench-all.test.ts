@@ -53,6 +53,17 @@ describe('withTable', () => {
     ]);
   });
 
+  it('gives each path of installed hosts one row', () => {
+    const rows = [
+      { ...row, group: 'installed', figure: 'tcp-hosts', measure: 'TCP', title: 'hosts' },
+      { ...row, group: 'installed', figure: 'tcp-hosts', measure: 'iperf3', title: 'again' },
+      { ...row, group: 'installed', figure: 'tcp-mapped', measure: 'iperf3', title: 'port' },
+      { ...row, group: 'swarm', figure: 'udp', title: 'local' },
+    ] as const;
+    const page = withTable('<!-- bench all: start --><!-- bench all: end -->', { ...report, rows });
+    expect(page.match(/^\| \w+/gm)).toEqual(['| measurement', '| hosts', '| port']);
+  });
+
   it('refuses a page without markers', () => {
     expect(() => withTable('# Performance', report)).toThrow('The page needs the lines');
   });

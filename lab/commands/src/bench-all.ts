@@ -59,15 +59,19 @@ export function withTable(page: string, report: AllReport): string {
   const [before, after] = aroundTable(page);
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  // The page has its own section about traffic.
-  const rows = report.rows
-    .filter(({ figure, group }) => !figure.startsWith('tcp-') && group !== 'swarm')
-    .map((row) => {
-      const [title, skein, peer, ratio] = figuresOf(row);
-      return line([title, skein, peer || missingOf(row), ratio]);
-    });
+  const rows = report.rows.filter(isOnPage).map((row) => {
+    const [title, skein, peer, ratio] = figuresOf(row);
+    return line([title, skein, peer || missingOf(row), ratio]);
+  });
   const table = [line(figuresHead), '|---|---:|---:|---:|', ...rows].join('\n');
   return [before, table, footOf(report), after].join('\n\n');
+}
+
+/** The page has the traffic of installed hosts, and one figure for each path. */
+function isOnPage({ group, figure, measure }: GoalRow): boolean {
+  if (group === 'tcp' || group === 'swarm') return false;
+  const isPort = figure === 'tcp-mapped' || figure === 'tcp-published';
+  return !figure.startsWith('tcp-') || isPort || measure === 'TCP';
 }
 
 function aroundTable(page: string): [before: string, after: string] {

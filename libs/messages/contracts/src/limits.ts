@@ -1,4 +1,4 @@
-// Maximum sizes of a cluster. docs/reference/performance.md has measurements at these sizes. Requests that would exceed one are
+// Maximum sizes of a cluster. docs/reference/limits.md lists them for users. Requests that would exceed one are
 // refused before anything is written.
 
 import { SkeinError } from '@skein/errors';
