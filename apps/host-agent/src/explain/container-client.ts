@@ -109,7 +109,8 @@ export class ContainerClient {
 }
 
 /** The first answer teaches the fast path the way back, and the second probe takes it both ways. */
-async function answersProbes({ socket, probe, receivedSegments }: TracedSocket): Promise<boolean> {
+async function answersProbes(traced: TracedSocket): Promise<boolean> {
+  const { socket, probe, unansweredSegments } = traced;
   // A server that closes the connection has answered too. The descriptor is gone then.
   const isOver = (): boolean => socket.destroyed || socket.readableEnded;
   socket.resume();
@@ -117,11 +118,13 @@ async function answersProbes({ socket, probe, receivedSegments }: TracedSocket):
   if (!isOver()) probe();
   await delay(probeGapMs);
   if (isOver()) return true;
-  const before = receivedSegments();
+  // A server that has missed the end of the handshake repeats its SYN. That is no answer, and the
+  // client's reply to it keeps this number up.
+  const before = unansweredSegments();
   probe();
   for (let waitedMs = 0; waitedMs < probeGapMs; waitedMs += cachedAfterMs) {
     await delay(cachedAfterMs);
-    if (isOver() || receivedSegments() > before) return true;
+    if (isOver() || unansweredSegments() <= before) return true;
   }
   return false;
 }

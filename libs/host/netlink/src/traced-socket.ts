@@ -12,14 +12,15 @@ const SOL = { SOCKET: 1, TCP: 6 };
 const SO_LINGER = 13;
 const TCP_OPTION = { INFO: 11, REPAIR: 19, REPAIR_QUEUE: 20, QUEUE_SEQ: 21 };
 const TCP_SEND_QUEUE = 2;
-/** Of `tcpi_segs_in` in `tcp_info`. */
-const segmentsInOffset = 140;
+/** The offsets of `tcpi_segs_out` and `tcpi_segs_in` in `tcp_info`. */
+const segments = { sent: 136, received: 140 };
 
 export interface TracedSocket {
   readonly socket: Socket;
   /** Sends a segment without data, which the server's kernel answers. Its program sees nothing. */
   probe(): void;
-  receivedSegments(): number;
+  /** The segments that it has sent, less those that it has received. */
+  unansweredSegments(): number;
 }
 
 /**
@@ -39,11 +40,11 @@ export function tracedSocket(
   };
   // The kernel sends a window probe when the repair of a connected socket ends.
   const probe = (): void => [1, 0].forEach((isOn) => set(SOL.TCP, TCP_OPTION.REPAIR, isOn));
-  const receivedSegments = (): number => {
-    const info = Buffer.alloc(segmentsInOffset + 4);
+  const unansweredSegments = (): number => {
+    const info = Buffer.alloc(segments.received + 4);
     const size = struct([4, info.length]);
     check(libc, 'getsockopt', libc.getsockopt(fd, SOL.TCP, TCP_OPTION.INFO, info, size));
-    return numberAt(info, segmentsInOffset, 4);
+    return numberAt(info, segments.sent, 4) - numberAt(info, segments.received, 4);
   };
   try {
     set(SOL.TCP, TCP_OPTION.REPAIR, 1);
@@ -51,7 +52,7 @@ export function tracedSocket(
     set(SOL.TCP, TCP_OPTION.QUEUE_SEQ, sequence);
     set(SOL.TCP, TCP_OPTION.REPAIR, 0);
     set(SOL.SOCKET, SO_LINGER, 1, 0);
-    return { socket: new Socket({ fd }), probe, receivedSegments };
+    return { socket: new Socket({ fd }), probe, unansweredSegments };
   } catch (thrown) {
     closeSync(fd);
     throw thrown;
