@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
 import { statusSocketName } from '@skein/machine';
-import { checkAgent } from './agent-checks';
+import { checkAgent, statusAfterStart } from './agent-checks';
 
 it.each([
   [['firewall_opened'], ['ok', 'warning']],
@@ -23,6 +23,22 @@ it.each([
     const findings = await checkAgent({ settings: stateDir, gateway: '', stateDir });
     expect(findings.map(({ state }) => state)).toEqual(states);
     expect(findings.at(-1)?.detail).toContain('run ufw');
+  } finally {
+    server.close();
+    rmSync(stateDir, { recursive: true });
+  }
+});
+
+it.each([
+  ['waits for an agent that has just been started', 0, { host: 'h1' }],
+  ['asks an older agent only once', 60_000, null],
+])('%s', async (_, ageMs, expected) => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'skein-'));
+  const answers = ['', '{"host":"h1","trouble":"no manager answers"}', '{"host":"h1"}'];
+  const server = createServer((socket) => socket.end(answers.shift() ?? ''));
+  try {
+    await once(server.listen(join(stateDir, statusSocketName)), 'listening');
+    expect(await statusAfterStart(stateDir, async () => ageMs)).toEqual(expected);
   } finally {
     server.close();
     rmSync(stateDir, { recursive: true });

@@ -1,6 +1,7 @@
 // The part of `skein doctor` that asks the agent of this machine. It needs no gateway, which most hosts do not have.
 
 import { existsSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { time } from '@skein/cli-output';
 import type { LocalStatus, Reachability } from '@skein/contracts';
 import { pathRemedy } from '@skein/errors';
@@ -17,7 +18,7 @@ import { readDescription, settingsPath, stateDir, type HostDescription } from '@
 import { addressFault } from '../machine/choices';
 import { failed, findingOf, passed, type Finding } from './finding';
 import { limitMs } from './time-limits';
-import { isStopped, lastErrorText, maskedAmong, stateOfUnit } from './unit-checks';
+import { ageOfUnitMs, isStopped, lastErrorText, maskedAmong, stateOfUnit } from './unit-checks';
 
 /** Where this machine has the files. */
 export interface AgentPlaces {
@@ -47,6 +48,25 @@ export async function checkAddress(): Promise<Finding[]> {
 }
 
 const check = 'agent';
+/** systemd calls the agent started some seconds before it answers and has reached its cluster. */
+const startMs = 7_000;
+const askAgainMs = 200;
+
+/** Waits for an agent that has just been started. Null if no agent answers. */
+export async function statusAfterStart(
+  folder: string,
+  ageMs = (): Promise<number> => ageOfUnitMs(agentUnit),
+): Promise<LocalStatus | null> {
+  const isUp = (told: LocalStatus | null): boolean => told !== null && told.trouble === undefined;
+  let status = await askAgent(folder, limitMs());
+  if (isUp(status)) return status;
+  const endMs = performance.now() + startMs - (await ageMs());
+  while (!isUp(status) && performance.now() < endMs) {
+    await delay(askAgainMs);
+    status = await askAgent(folder, limitMs());
+  }
+  return status;
+}
 
 /** `host` is absent if the machine was set up by hand. On a worker, `manager` names a manager on which remedies can be run. */
 export async function checkAgent(
@@ -55,7 +75,7 @@ export async function checkAgent(
   manager?: Promise<string | undefined>,
 ): Promise<Finding[]> {
   if (!existsSync(places.settings)) return [];
-  const status = await askAgent(places.stateDir, limitMs());
+  const status = await statusAfterStart(places.stateDir);
   if (status !== null) return findingsOf(status, host, await manager);
   const hosts = host && [host.hostId];
   const unit = await stateOfUnit(agentUnit);

@@ -30,6 +30,15 @@ export async function stateOfUnit(unit: string): Promise<UnitState> {
   return { unit, state: isFrozen ? 'frozen' : 'running' };
 }
 
+/** How long the unit's process has run. Infinity if it has none. */
+export async function ageOfUnitMs(unit: string): Promise<number> {
+  const properties = '--property=MainPID,ExecMainStartTimestampMonotonic';
+  const shown = (await outputOf('systemctl', 'show', properties, unit)) ?? '';
+  if (!/^MainPID=[1-9]/m.test(shown)) return Infinity;
+  const startUs = Number(/Monotonic=(\d+)/.exec(shown)?.[1]);
+  return (Number(process.hrtime.bigint() / 1_000n) - startUs) / 1_000;
+}
+
 function isSuspended(pid: string): boolean {
   return tryOr(() => /^State:\s+T/m.test(readText(`/proc/${pid}/status`)), false);
 }
