@@ -39,7 +39,8 @@ async function run(options: BenchAllOptions): Promise<AllReport> {
           (thrown: unknown) => ({ programs: null, reason: SkeinError.from(thrown).message }),
         )
       : { programs: null };
-  return benchAll({ ...options.run, quick: options.quick, only, etcd });
+  const { quick, rounds } = options;
+  return benchAll({ ...options.run, quick, rounds, only, etcd });
 }
 
 function reportIn(file: string): AllReport {

@@ -21,6 +21,8 @@ import { goalRows, goals, type GoalGroup, type GoalRow, type GroupResult } from 
 export interface AllOptions extends BenchRun {
   readonly quick: boolean;
   readonly only: readonly GoalGroup[];
+  /** Of the installed hosts. */
+  readonly rounds?: number | undefined;
   /** The programs of etcd, or why there are none. */
   readonly etcd: { readonly programs: EtcdPrograms | null; readonly reason?: string };
 }
@@ -84,7 +86,7 @@ async function measure(
   };
   switch (group) {
     case 'installed': {
-      const plan = { only: installedGroups, rounds: quick ? 1 : 8, seconds: 1 };
+      const plan = { only: installedGroups, rounds: options.rounds ?? (quick ? 1 : 8), seconds: 1 };
       return benchInstalled({ ...common, ...plan, signal });
     }
     case 'store':
