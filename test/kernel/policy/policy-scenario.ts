@@ -230,6 +230,22 @@ async function ending() {
   };
 }
 
+/** By its ports, this connection could be one that the remaining rule allows. */
+async function endingFromLowPort() {
+  const setPorts = (range: string) =>
+    inside('one', `sysctl -w net.ipv4.ip_local_port_range='${range}'`);
+  const servers = { a, b };
+  await forEach(servers, (server) => server.run('listen', 40_080));
+  await program(deny, 'name=one service=app 40080', 'service=app name=one');
+  const ways = { lowLocal: at(4, 40_080).tcp4, lowRemote: at(5, 40_080).tcp6 };
+  setPorts('2000 2019');
+  await forEach(ways, (to, id) => one.run('open', id, to).then(() => one.run('say', id)));
+  setPorts('32768 60999');
+  await program(deny, 'service=app name=one');
+  const clients = await forEach(ways, (_, id) => one.run('next', id));
+  return { clients, servers: await forEach(servers, (server) => server.run('takeResets', 1)) };
+}
+
 /** An end answers only one stray segment in half a second, so the host that gets a change first must reset both ends. */
 async function endingAtOneHost() {
   const setup = { ...routed, backend: 'b' } as const;
@@ -346,6 +362,7 @@ const steps = {
   pairs,
   translated,
   ending,
+  endingFromLowPort,
   endingAtOneHost,
   staleHost,
   groups,

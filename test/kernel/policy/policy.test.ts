@@ -85,6 +85,11 @@ for (const { title, environment, lacking } of await toolReleases()) {
       expect(others).toEqual({ flow: refused, kept: 'c 10.1.0.2 80', servers: [1, 5] });
     });
 
+    it('end a connection from a low port, although a rule allows the opposite direction', () => {
+      const clients = { lowLocal: reset, lowRemote: reset };
+      expect(observed.endingFromLowPort).toEqual({ clients, servers: { a: 1, b: 1 } });
+    });
+
     it('end a connection to a published port at both ends, whichever of its hosts has the change first', () => {
       const ended = { clients: { ipv4: reset, ipv6: reset }, servers: 2 };
       expect(observed.endingAtOneHost).toEqual({ entry: ended, backend: ended });

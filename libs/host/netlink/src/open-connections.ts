@@ -39,8 +39,9 @@ function openingsByPorts(one: SocketAddress, other: SocketAddress): Opening[] {
 function openingsOf(connection: Connection): Opening[] {
   const { protocol, client, destination, target: server = destination } = connection;
   if (connection.isMidway) return openingsByPorts(client, server);
-  const mayBeReversed = connection.isAnswered && !isClientPort(client) && isClientPort(server);
   const tracked = opening(protocol, client, server);
+  if (protocol === 'tcp') return [tracked];
+  const mayBeReversed = connection.isAnswered && !isClientPort(client) && isClientPort(server);
   return mayBeReversed ? [tracked, opening(protocol, server, client)] : [tracked];
 }
 

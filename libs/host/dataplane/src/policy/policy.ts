@@ -104,12 +104,10 @@ const asking = {
   'sk-tracked': [
     'ct direction original jump sk-client',
     'ct direction reply jump sk-server',
-    // The entry may have begun with a packet of the server.
-    `ct direction original meta l4proto tcp ${toClientPort} goto sk-server`,
+    // The entry of TCP has begun with a SYN. Any other may have begun with a packet of the server.
+    'meta l4proto tcp return',
     `ct direction original meta l4proto udp ${toClientPort} goto sk-server`,
-    'ct direction original return',
-    'meta l4proto != tcp goto sk-client',
-    `tcp sport >= ${firstClientPort} tcp dport < ${firstClientPort} goto sk-client`,
+    'ct direction reply goto sk-client',
   ],
 };
 
