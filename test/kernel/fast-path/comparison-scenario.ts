@@ -283,7 +283,7 @@ function remoteServerHost({ request, replies }: Conversation): string | undefine
 async function shortConnections(): Promise<Comparison['difference']> {
   const before = { arrived: result.arrived, cached: await cachedPackets() };
   let first = newConversation();
-  const ports = new Set<number>();
+  const ports = new Map<number, { hasEnded: boolean }>();
   let answered: Conversation | undefined;
   for (let count = 0; count < connectionsOfBatch; count += 1) {
     // A server that has not answered two attempts is not worth more.
@@ -314,7 +314,8 @@ async function shortConnections(): Promise<Comparison['difference']> {
     // After a loss, the ordinary path distrusts a reset and keeps the connection. The cache ends
     // it.
     const isResetInDoubt = hasLoss && ending.some(({ flags }) => flags & tcpFlags.RST);
-    ports[isResetInDoubt ? 'delete' : 'add'](port);
+    if (isResetInDoubt) ports.delete(port);
+    else ports.set(port, { hasEnded: ending.length > 0 });
     if (isResetInDoubt || ending.length === 0 || below(3) > 0) lastPort += 1;
   }
   short.arrived += result.arrived - before.arrived;
@@ -322,7 +323,7 @@ async function shortConnections(): Promise<Comparison['difference']> {
   answered ??= first;
   const difference = await strayCalls(answered);
   if (difference !== undefined) return difference;
-  const { fast, plain, untracked } = comparedTracking([...ports], remoteServerHost(answered));
+  const { fast, plain, untracked } = comparedTracking(ports, remoteServerHost(answered));
   short.untracked += untracked;
   return fast.join() === plain.join() ? undefined : { steps: steps.slice(-60), fast, plain };
 }

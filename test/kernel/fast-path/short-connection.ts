@@ -72,15 +72,21 @@ export interface Tracking {
 /**
  * Returns the states that must be equal in both networks. If the server has another host than the
  * client, the cache may take a connection past tracking there. That host must only not believe in a
- * connection that has ended.
+ * connection that has ended. `ports` tells for each whether its last connection has.
  */
-export function comparedTracking(ports: readonly number[], serverHost?: string): Tracking {
-  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, ports));
+export function comparedTracking(
+  ports: ReadonlyMap<number, { hasEnded: boolean }>,
+  serverHost?: string,
+): Tracking {
+  const [fast = [], plain = []] = twins.map(({ vni }) => trackedStates(vni, [...ports.keys()]));
+  const hasEnded = (state: string): boolean =>
+    ports.get(Number(state.split(' ')[1]))?.hasEnded === true;
   const isOfServer = (state: string): boolean => state.startsWith(`${serverHost} `);
   const connectionOf = (state: string): string => state.split(' ', 2).join(' ');
   const isOpen = (state: string): boolean => state.includes('ESTABLISHED [ASSURED]');
   const open = new Set(plain.filter((state) => state.includes('ESTABLISHED')).map(connectionOf));
-  const isStale = (state: string): boolean => isOpen(state) && !open.has(connectionOf(state));
+  const isStale = (state: string): boolean =>
+    isOpen(state) && hasEnded(state) && !open.has(connectionOf(state));
   return {
     fast: fast.filter((state) => !isOfServer(state) || isStale(state)),
     plain: plain.filter((state) => !isOfServer(state)),
