@@ -8,7 +8,7 @@ import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import { prepareEgress } from './egress';
 import { figures } from './figures';
-import { installedGroups, type Figure } from './installed-figure';
+import type { Figure } from './installed-figure';
 import { preparePaths } from './paths';
 import { prepareRootless } from './rootless';
 import { bootSides, sides } from './sides';
@@ -46,10 +46,12 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     await bootSides(hosts, debianPackage);
     const versions = await versionsOf(hosts, 'h2');
     const rows: FigureRow[] = [];
-    for (const group of installedGroups.filter((name) => only.includes(name))) {
-      const removePaths = await preparations[group]?.(hosts, home);
-      for (const figure of figures.filter((other) => other.group === group))
-        rows.push(...(await inTurns(hosts, figure, options)));
+    const wanted = figures.filter(({ group }) => only.includes(group));
+    // Groups with the same preparation share it, since it can run only once.
+    const parts = Map.groupBy(wanted, ({ group }) => preparations[group] ?? group);
+    for (const [part, ofPart] of parts) {
+      const removePaths = typeof part === 'string' ? undefined : await part(hosts, home);
+      for (const figure of ofPart) rows.push(...(await inTurns(hosts, figure, options)));
       await removePaths?.();
     }
     return { what: 'installed', passed: rows.every(({ met }) => met !== false), versions, rows };

@@ -87,6 +87,8 @@ async function measureProjects(
   { seconds, signal }: RestOptions,
 ): Promise<FigureRow[]> {
   const name = 'processor time a minute';
+  // A fenced network keeps the agent busy, which would hide the cost of the projects.
+  await hosts.on('h1', 'skein network update rest --on-host-loss keep');
   await hosts.on('h3', `mkdir -p /root/idle; echo '${composeFile}' >/root/idle/compose.yml`);
   const agentWith = async (from: number, count: number): Promise<Sample[]> => {
     for (let project = from; project < count; project += 1)
