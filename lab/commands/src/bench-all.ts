@@ -71,6 +71,8 @@ export function withTable(page: string, report: AllReport): string {
 /** The page has the traffic of installed hosts, and one figure for each path. */
 function isOnPage({ group, figure, measure }: GoalRow): boolean {
   if (group === 'tcp' || group === 'swarm') return false;
+  // The rounds of pasta differ too much for a ratio.
+  if (figure === 'rootless-pasta') return false;
   const isPort = figure === 'tcp-mapped' || figure === 'tcp-published';
   return !figure.startsWith('tcp-') || isPort || measure === 'TCP';
 }
