@@ -46,7 +46,7 @@ export function setupByHand(list: readonly Manager[], root = '/'): HostSetup | u
     'registry.creds',
     'gateway.creds',
   ];
-  const isManager = ofManager.some((each) => existsSync(pathOf(root, each)));
+  const isManager = ofManager.some((file) => existsSync(pathOf(root, file)));
   if (isManager) demandUsualManager(root, { id: hostId, address }, list);
   const ca = readText(pathOf(root, 'ca.pem'));
   const host: HostDescription = {

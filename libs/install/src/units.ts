@@ -158,7 +158,7 @@ export async function removeUnits(home: string, machine: Machine): Promise<void>
   if (paths.length === 0) return;
   for (const path of [...paths, join(unitFolder, 'multi-user.target.wants/skein.target')])
     machine.remove(path);
-  const subfolders = paths.map(dirname).filter((each) => each !== unitFolder);
+  const subfolders = paths.map(dirname).filter((parent) => parent !== unitFolder);
   for (const folder of [...subfolders, configFolder]) {
     const full = join(machine.root, folder);
     if (existsSync(full) && readdirSync(full).length === 0) machine.remove(folder);

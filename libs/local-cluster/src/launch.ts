@@ -65,7 +65,7 @@ export async function launch(
   options: LaunchOptions,
 ): Promise<Launched> {
   const userNamespace = process.getuid?.() !== 0;
-  const sockets = [http, nats, etcd].flatMap((each) => each?.fd ?? []);
+  const sockets = [http, nats, etcd].flatMap((socket) => socket?.fd ?? []);
   const child = spawnSupervisor(dataDir, layout, sockets, options);
   const ready = supervisorReady(child, dataDir, userNamespace, options.progress);
   ready.catch(() => undefined);

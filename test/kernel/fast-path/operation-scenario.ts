@@ -96,7 +96,9 @@ const passingOn = (to: string): string =>
     chain pre { type nat hook prerouting priority -100; tcp dport 9000-9999 dnat to ${to}; }
     chain post { type nat hook postrouting priority 100; masquerade; }; }"`;
 
-/** Counts for each host the packets of a short connection that it sends through its VXLAN device. */
+/**
+ * Counts for each host the packets of a short connection that it sends through its VXLAN device.
+ */
 async function ordinaryPackets(address: string) {
   const connections = 200;
   const sent = (host: string): number =>

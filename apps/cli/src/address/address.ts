@@ -16,13 +16,14 @@ export async function show(
   const { network, at: moment } = options;
   const at = moment === undefined ? undefined : parseMoment(moment, Date.now());
   const found = await api.get('/v1/addresses/{address}', { address, network, at });
-  const row = (each: Holding) => ({
-    network: each.network,
-    holder: each.endpointName ?? each.endpointId ?? each.kind,
-    host: each.host,
-    since: `${time(each.since)} (${each.sinceRevision})`,
-    until: each.until === undefined ? undefined : `${time(each.until)} (${each.untilRevision})`,
-    request: each.request,
+  const row = (holding: Holding) => ({
+    network: holding.network,
+    holder: holding.endpointName ?? holding.endpointId ?? holding.kind,
+    host: holding.host,
+    since: `${time(holding.since)} (${holding.sinceRevision})`,
+    until:
+      holding.until === undefined ? undefined : `${time(holding.until)} (${holding.untilRevision})`,
+    request: holding.request,
   });
   const { holders, past, missing = [] } = found;
   const when = at === undefined ? 'now' : `at ${at}`;
@@ -54,7 +55,7 @@ export async function audit(
     const details = step === undefined ? message : `${message}; ${step}`;
     return { finding: kind, subject, outcome, details };
   });
-  const isRepairable = found.findings.some((each) => each.outcome === 'repairable');
+  const isRepairable = found.findings.some((finding) => finding.outcome === 'repairable');
   const command = 'skein address audit --repair';
   const scope = network === undefined ? '' : ` --network ${network}`;
   out.show(found, () => [

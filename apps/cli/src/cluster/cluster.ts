@@ -206,15 +206,15 @@ export async function members({ api, out }: Session) {
   const found = await api.get('/v1/cluster/members');
   const voterText = (id: string) =>
     found.configuration?.outgoing.includes(id) ? 'voter, leaving' : 'voter';
-  const rows = found.members.map((each) => ({
-    member: each.id,
-    part: each.isLearner === true ? 'learner' : voterText(each.id),
-    '': each.id === found.leaderId ? 'leader' : '',
-    priority: each.priority,
-    'match index': each.matchIndex,
-    lag: each.lag,
-    version: each.version,
-    state: stateText(each),
+  const rows = found.members.map((member) => ({
+    member: member.id,
+    part: member.isLearner === true ? 'learner' : voterText(member.id),
+    '': member.id === found.leaderId ? 'leader' : '',
+    priority: member.priority,
+    'match index': member.matchIndex,
+    lag: member.lag,
+    version: member.version,
+    state: stateText(member),
   }));
   const margin = marginText(quorumMargin(found.members, found.configuration));
   out.show(found, () => [out.tableOf(rows, 'no members'), '', margin]);

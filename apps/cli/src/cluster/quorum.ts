@@ -21,7 +21,7 @@ export function quorumMargin(
   const alive = new Set(members.filter(counts).map(({ id }) => id));
   const margins = sets.map((set) => marginOf(set, alive));
   const none: Margin = { voters: 0, needed: 0, alive: 0, spare: Infinity };
-  return margins.reduce((least, each) => (each.spare < least.spare ? each : least), none);
+  return margins.reduce((least, margin) => (margin.spare < least.spare ? margin : least), none);
 }
 
 export function marginText({ voters, needed, alive, spare }: Margin): string {

@@ -95,14 +95,14 @@ function previewText(out: Session['out'], chosen: Preview, rivals: Rival[]): str
     ['connected to', chosen.heard.join(', ')],
     ['damaged', chosen.isRecovering ? 'log entries are missing' : undefined],
   ]);
-  const rows = rivals.map((each) => {
-    const log = each.error === undefined ? each : undefined;
+  const rows = rivals.map((rival) => {
+    const log = rival.error === undefined ? rival : undefined;
     return {
-      other: each.replicaId,
+      other: rival.replicaId,
       'last term': log?.lastTerm,
       'last index': log?.lastIndex,
       revision: log?.revision,
-      log: each.error?.code ?? (log && isAhead(log, chosen) ? 'newer' : 'not newer'),
+      log: rival.error?.code ?? (log && isAhead(log, chosen) ? 'newer' : 'not newer'),
     };
   });
   const warning =
@@ -144,7 +144,9 @@ export async function unlock(
     done.push(await out.progress(`unlocking ${replica}`, opened));
   }
   out.show({ replicas: done }, () =>
-    done.map((each) => `${each.replicaId} ${each.wasLocked ? 'unlocked' : 'was not locked'}`),
+    done.map(
+      (outcome) => `${outcome.replicaId} ${outcome.wasLocked ? 'unlocked' : 'was not locked'}`,
+    ),
   );
 }
 

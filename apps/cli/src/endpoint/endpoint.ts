@@ -66,15 +66,15 @@ export async function list(
     const place = '/v1/networks/{network}/endpoints';
     endpoints.push(...(await api.list(place, 'endpoints', { network: each, stopped })));
   }
-  const rows = endpoints.map((each) => ({
-    name: each.shared?.name ?? each.name,
-    network: each.network,
-    host: each.host,
-    container: containerText(each, shortId),
-    addresses: each.addresses.join(', '),
-    mac: each.mac,
-    state: stopped ? 'stopped' : stateText(each.state),
-    id: each.id,
+  const rows = endpoints.map((endpoint) => ({
+    name: endpoint.shared?.name ?? endpoint.name,
+    network: endpoint.network,
+    host: endpoint.host,
+    container: containerText(endpoint, shortId),
+    addresses: endpoint.addresses.join(', '),
+    mac: endpoint.mac,
+    state: stopped ? 'stopped' : stateText(endpoint.state),
+    id: endpoint.id,
   }));
   const none = stopped
     ? 'no host keeps an endpoint for a stopped container'

@@ -39,12 +39,12 @@ export async function create({ api, out }: Session, options: CreateOptions) {
 
 export async function list({ api, out }: Session) {
   const tokens = await api.list('/v1/join-tokens', 'tokens');
-  const rows = tokens.map((each) => ({
-    id: each.id,
-    host: `${each.host ?? 'any'}${each.manager === true ? ', as manager' : ''}`,
-    state: each.state,
-    'uses left': `${each.usesLeft} of ${each.uses}`,
-    expires: time(each.expiresAt),
+  const rows = tokens.map((token) => ({
+    id: token.id,
+    host: `${token.host ?? 'any'}${token.manager === true ? ', as manager' : ''}`,
+    state: token.state,
+    'uses left': `${token.usesLeft} of ${token.uses}`,
+    expires: time(token.expiresAt),
   }));
   out.showTable({ tokens }, rows, 'no join tokens');
 }

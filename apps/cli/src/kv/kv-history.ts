@@ -32,7 +32,7 @@ export async function history({ api, out }: Session, key: string, options: Histo
   }
   const from = page.nextRevision;
   const { revision, compactRevision } = page;
-  const rows = revisions.flatMap((each) => each.events.map((event) => row(each, event)));
+  const rows = revisions.flatMap((change) => change.events.map((event) => row(change, event)));
   const head = ['revision', 'time', 'change', 'key', 'version', 'lease', 'value'];
   out.show({ revision, compactRevision, revisions, nextRevision: from }, () => [
     out.table(head, rows, 'no revisions found'),

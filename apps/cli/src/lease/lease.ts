@@ -14,12 +14,12 @@ export async function grant({ api, out }: Session, ttl: string, options: { name?
 
 export async function list({ api, out }: Session) {
   const leases = await api.list('/v1/leases', 'leases');
-  const rows = leases.map((each) => ({
-    lease: each.lease,
-    ttl: formatDuration(each.ttlMs),
-    remaining: formatDuration(each.remainingMs),
-    keys: each.keys,
-    owner: each.owner,
+  const rows = leases.map((granted) => ({
+    lease: granted.lease,
+    ttl: formatDuration(granted.ttlMs),
+    remaining: formatDuration(granted.remainingMs),
+    keys: granted.keys,
+    owner: granted.owner,
   }));
   out.showTable({ leases }, rows, 'no leases');
 }

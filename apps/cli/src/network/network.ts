@@ -196,11 +196,11 @@ export async function addSubnet(
 
 export async function exclusions({ api, out }: Session) {
   const found = await api.list('/v1/exclusions', 'exclusions');
-  const rows = found.map((each) => ({
-    prefix: each.cidr,
-    'excluded by': each.host === undefined ? each.excludedBy : `host ${each.host}`,
-    reason: each.reason,
-    since: time(each.created?.at),
+  const rows = found.map((exclusion) => ({
+    prefix: exclusion.cidr,
+    'excluded by': exclusion.host === undefined ? exclusion.excludedBy : `host ${exclusion.host}`,
+    reason: exclusion.reason,
+    since: time(exclusion.created?.at),
   }));
   out.showTable({ exclusions: found }, rows, 'no excluded prefixes');
 }

@@ -32,15 +32,15 @@ export async function list({ api, out }: Session, network: string) {
   const services = await api.list('/v1/networks/{network}/services', 'services', { network });
   const nameOf = ({ name, sharedName, host }: ServiceView['backends'][number]): string =>
     shownNameOf({ name, host, shared: { name: sharedName } });
-  const rows = services.map((each) => ({
-    service: each.name,
-    live: each.live,
-    suspended: each.suspended,
-    backends: each.backends.map(nameOf).join(', '),
-    declared: time(each.declared?.at),
-    addresses: each.addresses?.join(', '),
-    ports: portsText(each.publishing),
-    expires: time(each.expiresAt),
+  const rows = services.map((service) => ({
+    service: service.name,
+    live: service.live,
+    suspended: service.suspended,
+    backends: service.backends.map(nameOf).join(', '),
+    declared: time(service.declared?.at),
+    addresses: service.addresses?.join(', '),
+    ports: portsText(service.publishing),
+    expires: time(service.expiresAt),
   }));
   const none = 'no services; create one with `skein attach … --service <name>`';
   out.showTable({ services }, rows, none);
@@ -141,12 +141,12 @@ function describe(service: ServiceView, out: Session['out']): string {
     ['expires', expiresAt && `${time(expiresAt)}, unless it gets a backend`],
     ['revision', service.revision],
   ]);
-  const rows = service.backends.map((each) => ({
-    backend: each.sharedName ?? each.name,
-    host: each.host,
-    addresses: each.addresses.join(', '),
-    state: each.state,
-    reason: reasonText(each),
+  const rows = service.backends.map((backend) => ({
+    backend: backend.sharedName ?? backend.name,
+    host: backend.host,
+    addresses: backend.addresses.join(', '),
+    state: backend.state,
+    reason: reasonText(backend),
   }));
   const backends = out.tableOf(rows, 'no backends');
   return [facts, backends, warningLines(service).join('\n')].filter(Boolean).join('\n\n');

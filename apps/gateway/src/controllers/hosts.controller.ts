@@ -188,7 +188,7 @@ export class HostsController {
     const list = mayRemoveAny ? undefined : await readManagers(this.store);
     if (list !== undefined) {
       const { id } = await ask(getHostContract, params);
-      if (list.managers.some((each) => each.id === id)) authorize(caller, 'admin');
+      if (list.managers.some((manager) => manager.id === id)) authorize(caller, 'admin');
     }
     return ask(removeHostContract, { ...params, dryRun: false, ...query, ...precondition });
   }

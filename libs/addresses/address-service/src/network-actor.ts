@@ -256,7 +256,9 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   private async commit({ compare, success, authors }: Transaction): Promise<AllocatorInput> {
     const request = { compare: [...compare], success: [...success], failure: [] };
     try {
-      const onBehalf = onBehalfOf([...this.waiting.values()].flatMap((each) => each.requestIds));
+      const onBehalf = onBehalfOf(
+        [...this.waiting.values()].flatMap((waiter) => waiter.requestIds),
+      );
       const options = { timeoutMs: storeTimeoutMs, onBehalf };
       const reply = await commitAuthored(this.options.store, request, options, authors);
       if (!reply.succeeded) return { type: 'rejected' };

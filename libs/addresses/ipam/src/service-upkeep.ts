@@ -23,7 +23,10 @@ export interface UpkeepContext extends ServiceContext {
   readonly room: number;
 }
 
-/** Gives services the records and addresses that they lack, and releases those that they no longer need. */
+/**
+ * Gives services the records and addresses that they lack, and releases those that they no longer
+ * need.
+ */
 export function settleServices(
   view: NetworkView,
   { kind, names, from, idleBefore = -Infinity }: CommandOf<'settleServices'>,

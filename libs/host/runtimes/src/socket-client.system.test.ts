@@ -74,7 +74,8 @@ it('makes no connection that is refused beforehand, and asks again for the next'
 
 it('aborts a request that waits for its turn, and one that runs', async () => {
   open();
-  const [running, waiting] = [new AbortController(), new AbortController()];
+  const running = new AbortController();
+  const waiting = new AbortController();
   await client.send({ path: '/stalled', signal: running.signal });
   const second = get('/text', { signal: waiting.signal });
   const third = get('/text');

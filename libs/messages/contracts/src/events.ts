@@ -37,7 +37,10 @@ const replicaRepairedBody = z.object({
   clusterId: idSchema,
   replicaId: idSchema,
   appliedIndex: z.int(),
-  /** The damage that was found, and the first log entry that may be missing or damaged. Absent: no longer known. */
+  /**
+   * The damage that was found, and the first log entry that may be missing or damaged. Absent: no
+   * longer known.
+   */
   reason: z.string().optional(),
   lostFrom: z.int().optional(),
 });
@@ -111,7 +114,10 @@ const policyChangedBody = networkBody.omit({ name: true }).extend({
   removed: z.array(ruleTextSchema),
   request: z.string(),
 });
-/** A rule that has changed is in both lists. Large changes are split into several events of one revision. */
+/**
+ * A rule that has changed is in both lists. Large changes are split into several events of one
+ * revision.
+ */
 export const policyChangedEvent = event('policy.changed', policyChangedBody);
 
 /** Somebody has connected to a container with `skein forward`. */

@@ -1,5 +1,5 @@
-// Maximum sizes of a cluster. docs/reference/limits.md lists them for users. Requests that would exceed one are
-// refused before anything is written.
+// Maximum sizes of a cluster. docs/reference/limits.md lists them for users. Requests that would
+// exceed one are refused before anything is written.
 
 import { SkeinError } from '@skein/errors';
 

@@ -130,7 +130,7 @@ interface Counts {
 
 function countOn(state: FreshView['state'], networkId: string, hostId: string): Counts {
   let endpoints = 0;
-  for (const each of state.networksOf(hostId)) endpoints += state.endpointsOn(each, hostId);
+  for (const id of state.networksOf(hostId)) endpoints += state.endpointsOn(id, hostId);
   return { endpoints, interfaces: state.interfacesOn(networkId, hostId) };
 }
 

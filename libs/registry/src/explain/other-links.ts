@@ -270,8 +270,8 @@ function hasRouteTo({ routes = {} }: NetworkEntry, text: string): boolean {
 
 /** A refusal by this network is no verdict if the connection may take another link. */
 function inDoubt(steps: readonly Step[]): Step[] {
-  return steps.map((each) => {
-    const detail = `This holds only if the connection takes this network. ${each.detail}`;
-    return each.ok ? each : unknownStep(each.step, detail, each.facts);
+  return steps.map((checked) => {
+    const detail = `This holds only if the connection takes this network. ${checked.detail}`;
+    return checked.ok ? checked : unknownStep(checked.step, detail, checked.facts);
   });
 }

@@ -106,7 +106,7 @@ export function policySteps(question: PolicyQuestion): Step[] {
   if (refused.length === 0) {
     const used = [...new Set(pairs.flatMap(({ allowing }) => allowing))].map(ruleText);
     const detail = `Allowed${onPort} by ${used.length === 1 ? 'the rule' : 'the rules'} ${listed(used.map(ruleLine), maxNamed, '; ')}`;
-    const names = used.slice(0, maxNamed).map((each) => each.name);
+    const names = used.slice(0, maxNamed).map((rule) => rule.name);
     return [step('policy', true, detail, { policy, isAllowed: true, rules: names })];
   }
   const sides = { from: selectorOf(from, isShared), to: selectorOf(to, isShared) };

@@ -66,7 +66,7 @@ export class Enrolments {
     this.#marksAtChange = view.networkChanges;
     const labels = JSON.stringify([host.labels, host.trustedLabels]);
     return this.#marks.getOrInsertComputed(labels, () => {
-      const networks = this.#networksOf(host).map((each) => [each.id, each.revision]);
+      const networks = this.#networksOf(host).map((network) => [network.id, network.revision]);
       return hashToHex(hashText(canonicalJson(networks.sort())));
     });
   }

@@ -320,7 +320,7 @@ function askersOf(port: PublishedPort, endpoints: Asking): Asking {
 
 function hasOtherProjects(service: KnownService | undefined, project: string): boolean {
   const endpoints = service?.endpointsOf() ?? [];
-  return endpoints.some((each) => projectOf(each) !== project && !hasLostLabels(each));
+  return endpoints.some((member) => projectOf(member) !== project && !hasLostLabels(member));
 }
 
 /** A restore takes the endpoints that its backup lacks from their hosts, without labels. */
@@ -333,7 +333,8 @@ export function portsOfLabels(endpoints: Asking): PublishedPort[] {
   const ports: PublishedPort[] = [];
   for (const text of new Set(endpoints.map(({ labels }) => labels[publishLabel] ?? ''))) {
     for (const port of tryOr(() => parsePorts(text), [])) {
-      if (!ports.some((each) => portsOverlap(each, port))) ports.push({ ...port, fromLabel: true });
+      if (!ports.some((other) => portsOverlap(other, port)))
+        ports.push({ ...port, fromLabel: true });
     }
   }
   return ports;

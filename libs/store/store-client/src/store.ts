@@ -1,5 +1,6 @@
-// The interface of the replicated store, implemented for the cluster (StoreClient) and in memory (InMemoryStore). Methods throw
-// SkeinError. Every write is executed at most once, even if it was sent several times.
+// The interface of the replicated store, implemented for the cluster (StoreClient) and in memory
+// (InMemoryStore). Methods throw SkeinError. Every write is executed at most once, even if it was
+// sent several times.
 
 import type {
   KeyValue,

@@ -24,9 +24,9 @@ export function refuseLarge({ compare, success, failure }: Required<TransactionR
 /** As etcd counts: each level of nested transactions uses up the largest of its lists. */
 function sizeOf(operations: readonly Operation[], depth = 1): number {
   if (depth > maxDepth) return operations.length;
-  const nested = operations.map((each) => {
-    if (each.type !== 'txn') return 0;
-    const { compare, success, failure } = each;
+  const nested = operations.map((operation) => {
+    if (operation.type !== 'txn') return 0;
+    const { compare, success, failure } = operation;
     return Math.max(compare.length, sizeOf(success, depth + 1), sizeOf(failure, depth + 1));
   });
   return operations.length + Math.max(0, ...nested);

@@ -75,7 +75,7 @@ export class ModuleControl implements Control {
     const messages = await socket.list(this.#request(socket, WG_CMD.GET_DEVICE), parseDevice);
     const peers = new Map<string, PeerState>();
     // A peer with many addresses continues in the next message.
-    for (const peer of messages.flatMap((each) => each.peers)) {
+    for (const peer of messages.flatMap((part) => part.peers)) {
       const begun = peers.getOrInsert(peer.publicKey, peer);
       if (begun !== peer) begun.allowed.push(...peer.allowed);
     }

@@ -366,7 +366,10 @@ export function interfaceDigestIn(endpointId: string): string {
   return endpointId.split('-')[2] ?? '';
 }
 
-/** The registry's default name is made from the start of the id, which is the same for all containers of a configuration. */
+/**
+ * The registry's default name is made from the start of the id, which is the same for all
+ * containers of a configuration.
+ */
 function defaultName(endpointId: string): string {
   return `ep-${digest(endpointId, 12)}`;
 }
