@@ -10,6 +10,7 @@ let folder: string;
 let server: Server;
 let client: SocketClient;
 let connections: number;
+let paths: string[];
 
 const answers: Record<string, (response: ServerResponse) => void> = {
   '/text': (response) => response.end('é'.repeat(50_000)),
@@ -22,7 +23,11 @@ const answers: Record<string, (response: ServerResponse) => void> = {
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skein-client-'));
   connections = 0;
-  server = createServer(({ url = '' }, response) => answers[url]?.(response));
+  paths = [];
+  server = createServer(({ url = '' }, response) => {
+    paths.push(url);
+    answers[url]?.(response);
+  });
   server.on('connection', () => (connections += 1));
   await once(server.listen(join(folder, 'socket')), 'listening');
 });
@@ -48,11 +53,11 @@ it('sends many requests over its few connections', async () => {
 
 it.each([
   ['/text', { maxBytes: 99_999 }, 'more than 99999 bytes'],
-  ['/silent', { timeoutMs: 20 }, 'no answer within 20 ms'],
-  ['/stalled', { timeoutMs: 20 }, 'the answer has stalled'],
-  ['/closed', {}, 'socket hang up'],
-  ['/cut', {}, 'aborted'],
-  ['/a b', {}, 'invalid path'],
+  ['/silent', { timeoutMs: 20 }, 'Headers Timeout'],
+  ['/stalled', { timeoutMs: 20 }, 'Body Timeout'],
+  ['/closed', {}, 'other side closed'],
+  ['/cut', {}, 'other side closed'],
+  ['/a b', {}, 'invalid request path'],
 ])('fails for %s with %j, and frees the connection', async (path, options, message) => {
   open(options);
   const more = path === '/stalled' ? { headersTimeoutMs: Infinity } : {};
@@ -72,7 +77,7 @@ it('makes no connection that is refused beforehand, and asks again for the next'
   expect(connections).toBe(1);
 });
 
-it('aborts a request that waits for its turn, and one that runs', async () => {
+it('aborts a request that waits for a connection, and one that runs', async () => {
   open();
   const running = new AbortController();
   const waiting = new AbortController();
@@ -83,13 +88,30 @@ it('aborts a request that waits for its turn, and one that runs', async () => {
   await expect(second).rejects.toThrow('too late');
   running.abort();
   expect(await third).toHaveLength(50_000);
+  expect(paths).toEqual(['/stalled', '/text']);
+});
+
+it('reads a stream beyond the limit of a text, with no character split', async () => {
+  open({ maxBytes: 10 });
+  const { body } = await client.send({ path: '/text', isStream: true });
+  const parts = await body.setEncoding('utf8').toArray();
+  expect(parts.join('')).toBe('é'.repeat(50_000));
+});
+
+it('ends a stream that nobody reads when it is closed', async () => {
+  open();
+  const { body } = await client.send({ path: '/stalled', isStream: true });
+  client.close();
+  await new Promise((resolve) => body.on('close', resolve));
+  expect(body.errored).toMatchObject({ code: 'UND_ERR_DESTROYED' });
 });
 
 it('fails all requests when it is closed', async () => {
   open();
   const asked = Promise.allSettled([get('/silent'), get('/silent')]);
   client.close();
-  const failed = { status: 'rejected', reason: { message: 'the client is closed' } };
+  const failed = { status: 'rejected', reason: { code: 'UND_ERR_DESTROYED' } };
   expect(await asked).toMatchObject([failed, failed]);
-  await expect(get('/text')).rejects.toThrow('the client is closed');
+  await expect(get('/text')).rejects.toMatchObject(failed.reason);
+  expect(client.isClosed).toBe(true);
 });

@@ -1,9 +1,8 @@
 // HTTP requests to the Docker engine over its socket.
 
-import type { IncomingMessage } from 'node:http';
 import { SkeinError } from '@skein/contracts';
 import { refuseActivation } from '@skein/machine';
-import { SocketClient } from '../socket-client';
+import { SocketClient, type SocketResponse } from '../socket-client';
 import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engine-api';
 
 /**
@@ -38,7 +37,7 @@ export class EngineSocket implements EngineConnection {
       isStream: true,
       headersTimeoutMs: holdTimeoutMs,
     });
-    if (answer.statusCode !== 200) answer.resume();
+    if (answer.statusCode !== 200) await answer.body.dump();
     return answer.statusCode !== 404;
   }
 
@@ -47,7 +46,7 @@ export class EngineSocket implements EngineConnection {
     const answer = await this.#client.send(asked);
     if (answer.statusCode !== 200) throw await this.#failureOf('GET', path, answer);
     let rest = '';
-    for await (const chunk of answer.setEncoding('utf8')) {
+    for await (const chunk of answer.body.setEncoding('utf8')) {
       rest += String(chunk);
       const lines = rest.split('\n');
       rest = lines.pop() ?? '';
@@ -61,15 +60,15 @@ export class EngineSocket implements EngineConnection {
     const signal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const headersTimeoutMs = method === 'GET' ? callTimeoutMs : changeTimeoutMs;
     const answer = await this.#client.send({ method, path, body, signal, headersTimeoutMs });
-    const { statusCode = 0 } = answer;
+    const { statusCode } = answer;
     const isMissing = statusCode === 404 && or404;
     if (statusCode >= 300 && !isMissing) throw await this.#failureOf(method, path, answer);
     const text = await this.#client.text(answer);
     return isMissing || text === '' ? null : JSON.parse(text);
   }
 
-  async #failureOf(method: string, path: string, answer: IncomingMessage): Promise<SkeinError> {
-    const { statusCode: status = 0 } = answer;
+  async #failureOf(method: string, path: string, answer: SocketResponse): Promise<SkeinError> {
+    const { statusCode: status } = answer;
     const detail = (await this.#client.text(answer)).slice(0, 500);
     const message = `the engine answered ${method} ${path} with ${status}: ${detail.trim()}`;
     return new SkeinError('unavailable', message, { facts: { status } });
