@@ -24,7 +24,7 @@ export class HostAgentModule implements OnApplicationBootstrap, OnModuleDestroy 
     @Inject(HostAgent) private readonly host: HostAgent,
     @Inject(Messenger) private readonly messenger: Messenger,
   ) {
-    for (const part of host.parts) part.measure?.(meter);
+    for (const part of host.parts) part.metrics?.(meter);
   }
 
   /**

@@ -14,7 +14,7 @@ function hostWith(...names: string[]): { host: HostAgent; calls: string[] } {
   };
   const parts = names.map((name): HostPart => ({
     start: hook(`start ${name}`),
-    join: hook(`join ${name}`),
+    natsConnected: hook(`join ${name}`),
     stop: hook(`stop ${name}`),
   }));
   return { host: new HostAgent([...parts, {}]), calls };

@@ -1,23 +1,18 @@
 // Takes the parts of a host through their life: they open, start, join the cluster and stop.
 
-import { every } from '@skein/basics';
-import { systemTime } from '@skein/machine';
 import type { Messenger } from '@skein/messaging';
 import type { HostPart } from './host-part';
-
-const checkEveryMs = 5_000;
 
 export class HostAgent {
   /** Resolves when all that needs no manager has started. */
   started: Promise<void> = Promise.resolve();
   #stopped: Promise<void> | undefined;
-  #cancelChecks: (() => void) | undefined;
 
   constructor(readonly parts: readonly HostPart[]) {}
 
   /** From here on, the runtimes' calls are accepted. */
   async open(): Promise<void> {
-    await Promise.all(this.parts.map(async (part) => part.open?.()));
+    await Promise.all(this.parts.map(async (part) => part.beforeRuntimesStart?.()));
   }
 
   /** Starts all that needs no manager, while NATS is being connected. */
@@ -27,7 +22,7 @@ export class HostAgent {
 
   async join(messenger: Messenger): Promise<void> {
     await this.started;
-    for (const part of this.parts) await part.join?.(messenger);
+    for (const part of this.parts) await part.natsConnected?.(messenger);
   }
 
   /** Later calls only wait for the first. */
@@ -37,14 +32,10 @@ export class HostAgent {
 
   async #start(): Promise<void> {
     for (const part of this.parts) await part.start?.();
-    this.#cancelChecks = every(systemTime, checkEveryMs, () => {
-      for (const part of this.parts) void part.check?.();
-    });
   }
 
   async #stop(): Promise<void> {
     await this.started;
-    this.#cancelChecks?.();
     for (const part of this.parts.toReversed()) await part.stop?.();
   }
 }

@@ -3,20 +3,15 @@
 import type { Type } from '@nestjs/common';
 import type { Part } from '@skein/agent';
 import type { Messenger } from '@skein/messaging';
-import type { Report } from '@skein/problems';
 import type { Meter } from '@skein/telemetry';
 
 export interface HostPart extends Part {
-  /** Comes before `start`. At a boot Docker waits for it, so all parts open at the same time. */
-  open?(): Promise<void> | void;
-  /** NATS is connected for the first time. The next part joins when this has resolved. */
-  join?(messenger: Messenger): Promise<void> | void;
-  /** Is called every few seconds. Never rejects. */
-  check?(): Promise<void>;
-  /** Is asked every few seconds for the list of problems (P15). */
-  problems?(): Promise<readonly Report[]> | readonly Report[];
+  /** At a boot, Docker waits for this. So it comes before `start`, for all parts at the same time. */
+  beforeRuntimesStart?(): Promise<void> | void;
+  /** NATS is connected for the first time. The next part is called when this has resolved. */
+  natsConnected?(messenger: Messenger): Promise<void> | void;
   /** Declares the part's metrics. */
-  measure?(meter: Meter): void;
+  metrics?(meter: Meter): void;
   /** These answer requests over NATS. */
   readonly controllers?: readonly Type[];
   /** The objects that controllers inject by their class. */

@@ -27,7 +27,13 @@ import { netlinkPart } from './netlink/part';
 import { probesPart } from './probes/part';
 import { problemsPart } from './problems/part';
 import { rootlessPart } from './rootless/part';
-import { dockerBridgePart, runtimesPart } from './runtimes/part';
+import {
+  containerParts,
+  dockerBridgePart,
+  dockerParts,
+  enrolmentPart,
+  scriptParts,
+} from './runtimes/part';
 import { statusPart } from './status/part';
 import { underlayPart } from './underlay/part';
 import { upkeepPart } from './upkeep/part';
@@ -55,7 +61,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   // The other hosts.
   add(upkeepPart(config, state, unsaved));
   const { prober } = add(probesPart(state, kernel, underlay));
-  const { egress } = add(egressPart(state, kernel));
+  const { egress, source: egressSource } = add(egressPart(state, kernel));
   const { gossip, gossipPort, swarm, sealing } = add(
     membershipPart(config, state, kernel, unsaved),
   );
@@ -65,9 +71,18 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const bridge = add(dockerBridgePart(config, state));
   const { dockerBridge } = bridge;
   const ports = { parts, watch, openBridges, peers: prober, sealing, names, dockerBridge };
-  const { agent } = add(actorPart(config, state, ports));
-  const runtimes = add(runtimesPart(config, agent, names, bridge, swarm));
-  add(rootlessPart(config, agent, names));
+  const { agent } = add(actorPart(config, state, { ...ports, egress: egressSource }));
+  const enrolment = add(enrolmentPart(agent));
+  const { docker, parts: ofDocker } = dockerParts(config, agent, {
+    enrolment,
+    names,
+    bridge,
+    swarm,
+  });
+  const { podman, parts: ofScript } = scriptParts(config, agent, { enrolment, names });
+  parts.push(...ofDocker, ...ofScript);
+  const rootless = add(rootlessPart(config, agent, names));
+  parts.push(...containerParts(config, agent, [docker ?? { down: [] }, podman, rootless]));
   add(discoveryPart(config, state, gossip));
   add(devicesPart(files.deviceKey));
   const { edge } = add(edgePart(config, agent, gossip));
@@ -81,9 +96,9 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   add(machinePart(config, state, messenger));
   const { problemWatch } = add(problemsPart(state, parts, names, flows));
   add({ problems: () => tasks.failures().map((failure) => report('task_failing', failure)) });
-  add(statusPart(config, agent, { kernel, gossip, prober, problemWatch, edge, runtimes }));
+  add(statusPart(config, agent, { kernel, gossip, prober, problemWatch, edge, docker }));
 
-  // The host registers when all other parts have joined.
+  // The host registers when all other parts have had NATS.
   add(natsPart(config, agent, messenger));
   return { parts, agent, underlay, unsaved };
 }

@@ -31,7 +31,7 @@ const part = egressPart(
   kernel,
 );
 const host = new ReconciledHost({ ...settings, ...(JSON.parse(limits) as KernelLimits) }, kernel, {
-  parts: [part],
+  egress: part.source,
 });
 
 async function answer(request: HostRequest): Promise<unknown> {
@@ -46,7 +46,7 @@ async function answer(request: HostRequest): Promise<unknown> {
   if (request.share.networks.some(({ fastPath }) => fastPath))
     await host.useFastPath(request.share);
   ({ share, tunnel } = request);
-  part.share?.(null);
+  part.shareChanged?.(null);
   host.reconciler.tunnelPlan = tunnel?.plan;
   return host.program(request.share);
 }

@@ -1,6 +1,6 @@
 // One host of the kernel tests: the agent's reconciler on the real kernel, without DNS names. It records the changes that it makes.
 
-import { Reconciler, type Names, type Part, type Repair } from '@skein/agent';
+import { Reconciler, type EgressSource, type Names, type Repair } from '@skein/agent';
 import type { Share } from '@skein/contracts';
 import { keyOf, type Change, type Kernel, type KernelFault } from '@skein/kernel';
 import { systemTime } from '@skein/machine';
@@ -43,7 +43,7 @@ export class ReconciledHost {
   constructor(
     private readonly settings: OverlaySettings,
     readonly kernel = new NetlinkKernel({ netnsDir: '/run/netns', ...settings }),
-    { hasLease = true, parts }: { hasLease?: boolean; parts?: readonly Part[] } = {},
+    { hasLease = true, egress }: { hasLease?: boolean; egress?: EgressSource } = {},
   ) {
     const recording: Kernel = {
       connections: kernel.connections,
@@ -59,7 +59,7 @@ export class ReconciledHost {
     this.reconciler = new Reconciler({
       settings: { ...kernelLimits(), ...settings },
       underlay: this.#underlay,
-      parts,
+      egress,
       ...ports,
     });
     const now = { monotonicMs: systemTime.monotonicMs(), wallMs: systemTime.wallMs() };

@@ -8,7 +8,7 @@ import { keys } from '@skein/contracts';
 import { Stack } from '@skein/harness';
 import { address, sortableAddress } from '@skein/ip';
 import { eventually } from '@skein/waiting';
-import { createdNetwork } from '../../../libs/host/runtimes/src/cni/netavark-call';
+import { createdNetwork } from '../../../libs/host/runtimes/src/podman/netavark-call';
 import { lackingNamespaces } from '../../kernel/support/run-scenario';
 import { callCni } from '../../support/cni-plugin';
 import { skipFileIf } from '../../support/where-possible';

@@ -17,7 +17,7 @@ export function clusterTestPart(
     controllers: [AgentTestController],
     providers: [sandboxes],
     // The sandboxes of an agent that was killed have lost their sockets, so no test can use them.
-    join: () => sandboxes.close(),
+    natsConnected: () => sandboxes.close(),
     stop: () => sandboxes.close(),
   };
 }

@@ -16,12 +16,12 @@ export function discoveryPart(
   const checkSuspects = (): Promise<void> => gossip.checkSuspects();
   const feed = new DiscoveryFeed({ server, share, checkSuspects, time });
   return {
-    open: () => makeDiscoveryFolder(discoveryDir, logger),
+    beforeRuntimesStart: () => makeDiscoveryFolder(discoveryDir, logger),
     stop: () => feed.stop(),
     event: (event) => {
       if (event.kind === 'hostsLost') feed.avoid(event.hosts);
     },
-    share: (changes) => feed.follow(changes?.endpoints ?? null),
-    programmed: () => feed.started(),
+    shareChanged: (changes) => feed.follow(changes?.endpoints ?? null),
+    kernelProgrammed: () => feed.started(),
   };
 }

@@ -3,6 +3,7 @@
 import type { Agent } from '@skein/agent';
 import type { HostPart } from '../host-part';
 import type { Gossip } from '../membership/gossip';
+import { RegularCheck } from '../regular-check';
 import { EdgeCheck, type EdgeSettings } from './edge-check';
 import { triedHosts } from './edge-verdict';
 import { SilentHosts } from './silent-hosts';
@@ -28,14 +29,22 @@ export function edgePart(
       faults: status.faults,
     };
   });
+  const check = new RegularCheck(
+    'open the port of the edge check',
+    () => edge.open(),
+    state.logger,
+  );
   return {
     edge,
-    stop: () => edge.stop(),
-    check: () => edge.open(),
+    start: () => check.start(),
+    stop: () => {
+      check.stop();
+      edge.stop();
+    },
     event: ({ kind }) => {
       if (kind === 'displaced') edge.stop();
     },
-    programmed: () => edge.start(),
-    faults: () => edge.faults,
+    kernelProgrammed: () => edge.start(),
+    problems: () => edge.faults,
   };
 }

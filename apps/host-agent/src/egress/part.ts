@@ -1,6 +1,6 @@
 // Chooses among the egress hosts of each route, and moves open connections to a changed route.
 
-import type { HostState } from '@skein/agent';
+import type { EgressSource, HostState } from '@skein/agent';
 import { loadLibc, type Libc, type NetlinkKernel } from '@skein/netlink';
 import type { HostPart } from '../host-part';
 import { EgressChecks } from './egress-checks';
@@ -15,7 +15,7 @@ interface EgressNeeds extends Pick<HostState, 'settings' | 'share' | 'time' | 'l
 export function egressPart(
   { settings, share, current, mailbox, time, logger }: EgressNeeds,
   kernel: NetlinkKernel,
-): HostPart & { egress: EgressChecks; rerouted: () => Promise<void> } {
+): HostPart & { egress: EgressChecks; source: EgressSource; rerouted: () => Promise<void> } {
   let libc: Libc | undefined;
   const egress = new EgressChecks({
     settings,
@@ -31,16 +31,20 @@ export function egressPart(
   let rerouted = Promise.resolve();
   return {
     egress,
+    source: {
+      get view() {
+        return egress.view;
+      },
+      applied: (changes, desired) => {
+        const { connections } = kernel;
+        rerouted = rerouted.then(() => forgetRerouted(changes, { connections, desired, logger }));
+      },
+    },
     rerouted: () => rerouted,
     start: async () => void (libc = await loadLibc()),
     stop: () => egress.stop(),
-    share: (changes) => {
+    shareChanged: (changes) => {
       if (changes === null) egress.follow();
-    },
-    desire: (desired) => desired.setEgressView(egress.view),
-    applied: (changes, desired) => {
-      const { connections } = kernel;
-      rerouted = rerouted.then(() => forgetRerouted(changes, { connections, desired, logger }));
     },
     problems: () => egress.problems(),
   };

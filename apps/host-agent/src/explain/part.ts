@@ -25,6 +25,6 @@ export function explainPart(
     controllers: [AgentExplainController],
     providers: [traces, links, new ContainerClient(share)],
     stop: () => traces.stop(),
-    share: () => void traces.cleanUp(),
+    shareChanged: () => void traces.cleanUp(),
   };
 }

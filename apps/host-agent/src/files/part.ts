@@ -27,7 +27,7 @@ export function filesPart(
       files.tunnel.flush();
       await files.state?.close();
     },
-    faults: () => unsaved.faults,
+    problems: () => unsaved.faults,
   };
 }
 

@@ -30,8 +30,8 @@ export function flowsPart(
     controllers: [AgentFlowsController],
     providers: [flows],
     stop: () => flows.stop(),
-    share: (changes) => flows.follow(changes),
-    measure: (meter) => {
+    shareChanged: (changes) => flows.follow(changes),
+    metrics: (meter) => {
       meter.gauge('policyRefusals', () =>
         flows.tables.flatMap(([network, { refused }]) =>
           Object.entries(refused).map(([verdict, count]) => [{ network, verdict }, count] as const),

@@ -28,6 +28,6 @@ export function forwardsPart(
     controllers: [AgentForwardsController],
     providers: [forwards],
     stop: () => forwards.stop(),
-    share: () => forwards.closeForbidden(),
+    shareChanged: () => forwards.closeForbidden(),
   };
 }

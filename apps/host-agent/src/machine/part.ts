@@ -11,6 +11,7 @@ import { report, type Report } from '@skein/problems';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import type { LateMessenger } from '../nats/late-messenger';
+import { RegularCheck } from '../regular-check';
 
 /** The kernel makes room by dropping unanswered entries, so a full table is rarely seen. */
 const fullPart = 0.95;
@@ -39,29 +40,30 @@ export function tableReader(
 
 export function machinePart(
   { identityDir, netnsDir, netnsPrefix }: HostAgentConfig,
-  { share }: HostState,
+  { share, logger }: HostState,
   messenger: LateMessenger,
 ): HostPart {
   // The agent of a local cluster has no files in /etc/skein.
   const manual = identityDir === stateDir ? documentedSettings() : undefined;
   const readTables = tableReader();
-  return {
-    problems: async () => {
-      const ofNetworks = share().networks.map(({ name, vni }) => ({
-        place: `in network ${name}`,
-        netns: join(netnsDir, `${netnsPrefix}${vni}`),
-      }));
-      const tables = await readTables(ofNetworks.map(({ netns }) => netns));
-      return [
-        ...(manual ? ignoredSettings(manual) : []),
-        ...routeProblems(messenger.current?.missingRoutes ?? []),
-        ...trackingProblems('of its own', await trackedConnections('/proc/self/ns/net')),
-        ...ofNetworks.flatMap(({ place, netns }) =>
-          trackingProblems(place, tables.get(netns) ?? null),
-        ),
-      ];
-    },
+  let problems: Report[] = [];
+  const look = async (): Promise<void> => {
+    const ofNetworks = share().networks.map(({ name, vni }) => ({
+      place: `in network ${name}`,
+      netns: join(netnsDir, `${netnsPrefix}${vni}`),
+    }));
+    const tables = await readTables(ofNetworks.map(({ netns }) => netns));
+    problems = [
+      ...(manual ? ignoredSettings(manual) : []),
+      ...routeProblems(messenger.current?.missingRoutes ?? []),
+      ...trackingProblems('of its own', await trackedConnections('/proc/self/ns/net')),
+      ...ofNetworks.flatMap(({ place, netns }) =>
+        trackingProblems(place, tables.get(netns) ?? null),
+      ),
+    ];
   };
+  const check = new RegularCheck('look for problems', look, logger);
+  return { start: () => check.start(), stop: () => check.stop(), problems: () => problems };
 }
 
 export function trackingProblems(place: string, table: Table): Report[] {

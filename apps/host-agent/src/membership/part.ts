@@ -8,6 +8,7 @@ import { SwarmWatch } from '@skein/runtimes';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
+import { RegularCheck } from '../regular-check';
 import { Gossip } from './gossip';
 import { GossipPort } from './gossip-port';
 import { Sites } from './sites';
@@ -46,30 +47,34 @@ export function membershipPart(
     time,
     logger,
   });
+  const check = new RegularCheck('leave a port to Swarm', () => port.checkSwarm(), logger);
   return {
     gossip,
     gossipPort: port,
     swarm,
     sealing: sealingWith(gossip),
-    open: () => {
+    beforeRuntimesStart: () => {
       // At a boot, Docker starts right after this.
       if (config.dockerSocket !== undefined) swarm.follow();
       gossip.prepare();
     },
-    join: () => gossip.start(),
+    start: () => check.start(),
+    natsConnected: () => gossip.start(),
     stop: () => {
+      check.stop();
       swarm.stop();
       sites.sockets.close();
       return gossip.stop();
     },
-    check: () => port.checkSwarm(),
-    connect: (peers) => (peers ? gossip.join(peers) : void gossip.search()),
-    event: ({ kind }) => {
+    event: (event) => {
+      const { kind } = event;
+      if (event.kind === 'connected' && event.gossip) gossip.join(event.gossip);
+      else if (kind === 'connected') void gossip.search();
       if (kind === 'handshakesRead') void sites.follow().then((reached) => gossip.rejoin(reached));
       if (kind === 'displaced') void gossip.stop();
     },
     registration: () => ({ gossip: gossip.address }),
     heartbeat: () => ({ opinions: sites.withPorts(gossip.opinions()) }),
-    faults: () => port.faults,
+    problems: () => port.faults,
   };
 }

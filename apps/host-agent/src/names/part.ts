@@ -22,13 +22,13 @@ export function namesPart(
   };
   return {
     names,
-    open: () => names.start(),
+    beforeRuntimesStart: () => names.start(),
     stop: () => {
       cancel?.();
       names.stop();
     },
-    share: () => void (cancel ??= time.after(stoppedAfterMs, tellStopped)),
-    faults: () =>
+    shareChanged: () => void (cancel ??= time.after(stoppedAfterMs, tellStopped)),
+    problems: () =>
       domainLimitFaults(names.process.limited.flatMap((id) => current.endpoint(id) ?? [])),
   };
 }

@@ -27,7 +27,7 @@ export function natsPart(
     late.current?.publishEvent(kernelRepairedEvent, { at: Date.now(), ...facts });
   };
   return {
-    join: (messenger) => {
+    natsConnected: (messenger) => {
       late.current = messenger;
       publicAddress.update();
       messenger.onStatus((status) => {

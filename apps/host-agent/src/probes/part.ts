@@ -32,12 +32,11 @@ export function probesPart(
       if (event.kind === 'registered') prober.narrowPaths.restore(event.reply.host.pathMtus);
       if (event.kind === 'displaced') prober.stop();
     },
-    share: (changes) => {
+    shareChanged: (changes) => {
       if (changes === null) prober.follow(current.whole);
     },
-    release: (netns) => prober.release(netns),
     registration: () => ({ pathMtus: prober.narrowPaths.pathMtus }),
     heartbeat: () => ({ reachability: prober.report() }),
-    faults: () => prober.cardTrials.faults,
+    problems: () => prober.cardTrials.faults,
   };
 }

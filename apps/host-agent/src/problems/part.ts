@@ -2,9 +2,11 @@
 // they must listen where their clients arrive, and their connections must pass and be answered.
 
 import type { HostState } from '@skein/agent';
+import type { Report } from '@skein/problems';
 import type { NameFeed } from '@skein/resolver';
 import type { FlowCollector } from '../flows/flow-collector';
 import type { HostPart } from '../host-part';
+import { RegularCheck } from '../regular-check';
 import { nameProblems } from './name-problems';
 import { ownContainers } from './own-containers';
 import { ProblemWatch } from './problem-watch';
@@ -17,23 +19,27 @@ export function problemsPart(
   names: NameFeed,
   flows: FlowCollector,
 ): HostPart & { problemWatch: ProblemWatch } {
-  const watch = new ProblemWatch(parts, { time, logger });
+  const watch = new ProblemWatch(parts);
   const sockets = new SocketWatch(time);
   const denied = new DeniedConnections(flows, time);
+  let problems: Report[] = [];
+  const look = async (): Promise<void> => {
+    const { share } = current;
+    const containers = ownContainers(share, hostId);
+    problems = [
+      ...(await nameProblems(names.process, containers)),
+      ...(await sockets.problems(containers, share)),
+      ...denied.problems(share),
+      ...ipv6Problems(share, settings.vtep),
+    ];
+  };
+  const collect = (): Promise<void> => look().finally(() => watch.collect());
+  const check = new RegularCheck('look for problems', collect, logger);
   return {
     problemWatch: watch,
-    start: () => watch.start(),
-    stop: () => watch.stop(),
+    start: () => check.start(),
+    stop: () => check.stop(),
     heartbeat: () => (watch.problems.length > 0 ? { problems: [...watch.problems] } : {}),
-    problems: async () => {
-      const { share } = current;
-      const containers = ownContainers(share, hostId);
-      return [
-        ...(await nameProblems(names.process, containers)),
-        ...(await sockets.problems(containers, share)),
-        ...denied.problems(share),
-        ...ipv6Problems(share, settings.vtep),
-      ];
-    },
+    problems: () => problems,
   };
 }

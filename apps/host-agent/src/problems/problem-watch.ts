@@ -1,47 +1,21 @@
-// Looks regularly at what this host's containers get, and keeps the problems for the heartbeat and
-// for `skein doctor` (P15). It only reads, and sends nothing to any container.
+// Keeps the problems of all parts for the heartbeat and for `skein doctor` (P15). Faults are not
+// among them, since the host's status has those.
 
-import { Rounds, type Time } from '@skein/basics';
+import { isFault, type Part } from '@skein/agent';
 import { maxReportedLength, maxReportedProblems, type ReportedProblem } from '@skein/contracts';
-import type { Logger } from '@skein/messaging';
-import type { HostPart } from '../host-part';
 
-const lookEveryMs = 5_000;
 const maxOfSubject = 3;
 
 export class ProblemWatch {
   problems: readonly ReportedProblem[] = [];
-  readonly #looks: Rounds;
 
-  constructor(
-    private readonly parts: readonly HostPart[],
-    private readonly options: { readonly time: Time; readonly logger: Logger },
-  ) {
-    this.#looks = new Rounds(() => this.#look(), options);
-  }
+  constructor(private readonly parts: readonly Part[]) {}
 
-  start(): void {
-    this.#looks.every(lookEveryMs);
-  }
-
-  stop(): void {
-    void this.#looks.stop();
-  }
-
-  async #look(): Promise<void> {
-    const found = await Promise.all(this.parts.map((part) => this.#ask(part)));
-    this.problems = inTurns(found.flat())
+  collect(): void {
+    const all = this.parts.flatMap((part) => part.problems?.() ?? []);
+    this.problems = inTurns(all.flatMap((problem) => (isFault(problem) ? [] : problem)))
       .slice(0, maxReportedProblems)
       .map((problem) => ({ ...problem, detail: problem.detail.slice(0, maxReportedLength) }));
-  }
-
-  async #ask(part: HostPart): Promise<readonly ReportedProblem[]> {
-    try {
-      return (await part.problems?.()) ?? [];
-    } catch (thrown) {
-      this.options.logger.failed('look for problems', { fault: String(thrown) });
-      return [];
-    }
   }
 }
 

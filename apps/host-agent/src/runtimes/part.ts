@@ -1,19 +1,24 @@
 // The container runtimes of this host, and Docker's own bridge. Their code is in
-// libs/host/runtimes.
+// libs/host/runtimes. A plugin whose socket or folder is not among the settings stays off.
 
+import { join } from 'node:path';
 import type { Agent, HostState } from '@skein/agent';
-import { systemTime } from '@skein/machine';
-import type { NameFeed } from '@skein/resolver';
-import { DockerBridge, Runtimes, StartRouter, SystemBridgeLinks } from '@skein/runtimes';
-import type { SwarmWatch } from '@skein/runtimes';
+import { NameserversFile, type NameFeed } from '@skein/resolver';
+import { CallFolder, CniPlugin, ContainerStandings, DefaultRoutes } from '@skein/runtimes';
+import { DisabledIpv6, DockerBridge, Enrolment, isOfNetavark, noteFile } from '@skein/runtimes';
+import { PodmanLink, PodmanPlugin, runCheck, Runtimes, ServiceChecks } from '@skein/runtimes';
+import { StartRouter, SystemBridgeLinks, systemDockerPlugin } from '@skein/runtimes';
+import type { DockerPlugin, RuntimeAnswers, SwarmWatch } from '@skein/runtimes';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import { AgentRuntimesController } from './runtimes.controller';
 
+type BridgePart = HostPart & { dockerBridge: DockerBridge; links: SystemBridgeLinks };
+
 export function dockerBridgePart(
   { dockerSocket }: HostAgentConfig,
   { current, share, mailbox, time, logger }: HostState,
-): HostPart & { dockerBridge: DockerBridge; links: SystemBridgeLinks } {
+): BridgePart {
   const links = new SystemBridgeLinks(dockerSocket);
   const dockerBridge = new DockerBridge({
     links,
@@ -28,27 +33,95 @@ export function dockerBridgePart(
     dockerBridge,
     links,
     stop: () => dockerBridge.stop(),
-    taken: (changes) => dockerBridge.taken(changes),
+    shareChanged: (changes) => dockerBridge.shareChanged(changes),
   };
 }
 
-export function runtimesPart(
-  config: HostAgentConfig,
-  { endpoints, state }: Agent,
-  names: NameFeed,
-  { dockerBridge, links }: ReturnType<typeof dockerBridgePart>,
-  swarm: SwarmWatch,
-): HostPart & Runtimes {
-  const runtimes = new Runtimes();
-  const onDataRoot = (folder?: string): void => swarm.follow(folder);
-  const host = { ...config, endpoints, names, onDataRoot, logger: state.logger, time: systemTime };
-  // `Runtimes` has its other hooks itself, since the simulation runs them too.
-  return Object.assign(runtimes, {
-    controllers: [AgentRuntimesController],
-    providers: [runtimes],
-    open: async () => {
-      await links.load();
-      await runtimes.openPlugins(host, dockerBridge);
-    },
+export function enrolmentPart({ endpoints, state: { hostId, logger } }: Agent): Enrolment {
+  return new Enrolment({ hostId, cluster: endpoints.side, logger });
+}
+
+/** Docker, also in Swarm mode. */
+export function dockerParts(
+  { hostId, bootId, pluginSocket, dockerSocket, stateDir }: HostAgentConfig,
+  { endpoints, state: { logger } }: Agent,
+  needs: { enrolment: Enrolment; names: NameFeed; bridge: BridgePart; swarm: SwarmWatch },
+): { parts: HostPart[]; docker?: DockerPlugin } {
+  const { enrolment, names, bridge, swarm } = needs;
+  if (pluginSocket === undefined)
+    return { parts: [{ beforeRuntimesStart: () => bridge.links.load() }] };
+  const { plugin, listen, leaveProxy } = systemDockerPlugin({
+    bridge: bridge.dockerBridge,
+    onDataRoot: (folder) => swarm.follow(folder),
+    hostId,
+    bootId,
+    pluginSocket,
+    dockerSocket,
+    stateDir,
+    endpoints,
+    enrolment,
+    names,
+    logger,
   });
+  const proxy = { beforeRuntimesStart: () => bridge.links.load().then(listen), stop: leaveProxy };
+  return { parts: [plugin, proxy], docker: plugin };
+}
+
+/** Root's Podman and the CNI runtimes, which call the same script. */
+export function scriptParts(
+  { hostId, bootId, podmanSocket: socket, cniDir: path, stateDir, resolvConf }: HostAgentConfig,
+  { endpoints, state: { time, logger } }: Agent,
+  { enrolment, names }: { enrolment: Enrolment; names: NameFeed },
+): { parts: HostPart[]; podman: RuntimeAnswers } {
+  const ofHost = { hostId, endpoints, time, logger };
+  const file = noteFile(stateDir, 'podman-standings', logger);
+  const standings = new ContainerStandings({ hostId, endpoints, file, time });
+  const link = socket
+    ? new PodmanLink({ ...ofHost, socket, stateDir, names, standings })
+    : undefined;
+  if (path === undefined) return { parts: link ? [link] : [], podman: link ?? { down: [] } };
+
+  const nameservers = new NameserversFile(resolvConf);
+  const searchDomains = (): readonly string[] => nameservers.searchDomains();
+  const cni = new CniPlugin({ ...ofHost, podman: link, standings, searchDomains });
+  const hasSocket = link !== undefined;
+  const plugin = new PodmanPlugin({ ...ofHost, bootId, stateDir, hasSocket, enrolment, cni });
+  const folder = new CallFolder({
+    answer: (call) => (isOfNetavark(call) ? plugin : cni).answer(call),
+    path,
+    time,
+    logger,
+  });
+  const calls = { beforeRuntimesStart: () => folder.start(), stop: () => folder.stop() };
+  const podman: RuntimeAnswers = {
+    get down() {
+      return link?.down ?? [];
+    },
+    awaitNetwork: (networkId, limit) => plugin.awaitNetwork(networkId, limit),
+  };
+  return { parts: [link ?? {}, cni, plugin, calls], podman };
+}
+
+/** The parts that serve the containers of all runtimes. */
+export function containerParts(
+  { hostId, netnsDir, netnsPrefix }: HostAgentConfig,
+  { endpoints, state: { time, logger } }: Agent,
+  all: readonly RuntimeAnswers[],
+): HostPart[] {
+  const runtimes = new Runtimes(all);
+  const namespaceOf = (vni: number): string => join(netnsDir, `${netnsPrefix}${vni}`);
+  return [
+    runtimes,
+    { controllers: [AgentRuntimesController], providers: [runtimes] },
+    new DisabledIpv6({ hostId, endpoints, time, logger }),
+    new DefaultRoutes({ hostId, endpoints, time, logger }),
+    new ServiceChecks({
+      hostId,
+      cluster: endpoints.side,
+      namespaceOf,
+      run: runCheck,
+      time,
+      logger,
+    }),
+  ];
 }

@@ -1,7 +1,7 @@
 // Tells what this host has done: to the registry, to Prometheus, and to root on this machine.
 
 import type { Agent } from '@skein/agent';
-import type { Runtimes } from '@skein/runtimes';
+import type { DockerPlugin } from '@skein/runtimes';
 import type { EdgeCheck } from '../edge/edge-check';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
@@ -14,13 +14,13 @@ import { AgentStatusController } from './status.controller';
 interface StatusNeeds extends Pick<ReportedParts, 'kernel' | 'gossip' | 'prober'> {
   readonly problemWatch: ProblemWatch;
   readonly edge: EdgeCheck;
-  readonly runtimes: Runtimes;
+  readonly docker: DockerPlugin | undefined;
 }
 
 export function statusPart(
   { identityDir }: HostAgentConfig,
   agent: Agent,
-  { kernel, gossip, prober, problemWatch, edge, runtimes }: StatusNeeds,
+  { kernel, gossip, prober, problemWatch, edge, docker }: StatusNeeds,
 ): HostPart {
   const { hostId, netnsPrefix, current, logger } = agent.state;
   const { reconciler, status } = agent;
@@ -29,7 +29,7 @@ export function statusPart(
   const withdrawals = {
     announce: () => edge.announceShutdown(),
     host: () => agent.withdrawHost(),
-    engine: () => runtimes.withdraw(),
+    engine: async () => docker?.withdraw(),
   };
   let closers: (() => void)[] = [];
   return {
@@ -43,6 +43,6 @@ export function statusPart(
       ]);
     },
     stop: () => closers.forEach((close) => close()),
-    measure: (meter) => measureAgent(meter, agent, report),
+    metrics: (meter) => measureAgent(meter, agent, report),
   };
 }

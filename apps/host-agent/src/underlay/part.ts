@@ -36,6 +36,6 @@ export function underlayPart(
       return { underlayMtu: mtu, features, missingFeatures, ...(routes !== null && { routes }) };
     },
     heartbeat: () => ({ features: underlay.features }),
-    faults: () => [...addressFaults(), ...underlay.faults],
+    problems: () => [...addressFaults(), ...underlay.faults],
   };
 }

@@ -28,7 +28,7 @@ export function upkeepPart(
         save: (write) => unsaved.save('the request for an upkeep', write),
         after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
       }),
-    join: (messenger) => {
+    natsConnected: (messenger) => {
       follower = new ManagerFollower({ hostId, vtep, folder, messenger, unsaved, time, logger });
     },
     event: (event) => {

@@ -41,8 +41,8 @@ export function uplinkPart(
       openBridges.stop();
       firewallWatch.stop();
     },
-    share: (changes) => services.share(changes),
-    programmed: () => services.programmed(),
-    faults: () => services.faults(),
+    shareChanged: (changes) => services.share(changes),
+    kernelProgrammed: () => services.programmed(),
+    problems: () => services.faults(),
   };
 }

@@ -123,14 +123,14 @@ it('names a container whose first start has failed, and leaves its start to its 
   cluster.turnManagersOff();
   const refused = await cluster.run(worker, { name: 'new' });
   await cluster.wait();
-  expect(worker.runtimes.faults()).toMatchObject([
+  expect(worker.runtimes.problems()).toMatchObject([
     { code: 'start_failed', message: expect.stringMatching(/\bnew\b/) },
   ]);
   await cluster.endOutage();
   expect(refused.run).toBeUndefined();
   await cluster.finish(worker.engine.start(refused));
   await cluster.wait();
-  expect([...unreachable(), ...worker.runtimes.faults()]).toEqual([]);
+  expect([...unreachable(), ...worker.runtimes.problems()]).toEqual([]);
 });
 
 it('starts a replica after a drain, but no container that has moved to another host', async () => {
@@ -147,7 +147,7 @@ it('starts a replica after a drain, but no container that has moved to another h
   worker.startAgent();
   await cluster.wait();
   expect([web.run !== undefined, db.run]).toEqual([true, undefined]);
-  expect(worker.runtimes.faults()).toMatchObject([{ code: 'start_failed', containers: ['db'] }]);
+  expect(worker.runtimes.problems()).toMatchObject([{ code: 'start_failed', containers: ['db'] }]);
 });
 
 it('starts a replica whose namesake on another host was stopped at the refusal', async () => {
@@ -165,7 +165,7 @@ it('starts a replica whose namesake on another host was stopped at the refusal',
   await cluster.wait();
   await cluster.ask(drainHostContract, { host: worker.id, isDraining: false });
   await cluster.wait();
-  expect([db.run !== undefined, worker.runtimes.faults()]).toEqual([true, []]);
+  expect([db.run !== undefined, worker.runtimes.problems()]).toEqual([true, []]);
 });
 
 it('keeps the address of a restarting container from a stopped one that the host has forgotten', async () => {

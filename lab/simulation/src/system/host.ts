@@ -225,7 +225,7 @@ export class Host implements KernelPlace {
       sealing: { seal: (text) => text, open: (text) => text },
       random: () => 0.5,
       parts: [
-        this.unreliable<Part>({}, ['taken', 'share', 'programmed']),
+        this.unreliable<Part>({}, ['shareChanged', 'kernelProgrammed']),
         {
           registration: () => ({
             name: `host-${this.id}`,
@@ -235,8 +235,8 @@ export class Host implements KernelPlace {
             features,
           }),
           heartbeat: () => ({ features, opinions: this.opinions() }),
-          connect: (addresses = []) => this.join(addresses),
           event: (event) => {
+            if (event.kind === 'connected') this.join(event.gossip ?? []);
             if (event.kind === 'repaired')
               observer.repaired(this, event.repair.kind, event.repair.count);
           },

@@ -16,7 +16,7 @@ import { HostStatus } from './managers/host-status';
 import { LateRuns } from './managers/late-runs';
 import { PushGate } from './managers/push-gate';
 import { UseReports } from './managers/use-reports';
-import type { Part } from './part';
+import { isFault, type Part } from './part';
 import { StatementExchange } from './peers/statement-exchange';
 import type { AgentPorts } from './ports';
 import { SavedStart } from './saved/saved-start';
@@ -46,7 +46,7 @@ export class Agent {
     const { hostId, bootId, netnsPrefix, settings, kernel, underlay, files, time, logger } = state;
     const { mailbox, messenger, link, tunnel, ledger, waiters } = state;
     const { loaded, saved, committed, own, heard, revived, current } = state;
-    const { parts, watch, names, dockerBridge, openBridges, peers, sealing } = ports;
+    const { parts, watch, names, dockerBridge, openBridges, egress, peers, sealing } = ports;
     const { reconcileMs, waitsForManager, random } = ports;
     this.#parts = parts;
     this.#running = [link, tunnel, revived];
@@ -60,7 +60,8 @@ export class Agent {
       watch,
       names,
       dockerBridge,
-      parts,
+      egress,
+      peers,
       time,
       logger,
     }));
@@ -78,7 +79,10 @@ export class Agent {
       netnsPrefix,
       current,
       reconciler,
-      faultSources: () => [...parts, tunnel, ledger, reports],
+      hostFaults: () => [
+        ...parts.flatMap((part) => part.problems?.().filter(isFault) ?? []),
+        ...[tunnel, ledger, reports].flatMap((source) => source.faults()),
+      ],
     }));
     const pushes = (this.pushes = new PushGate({ committed, status, mailbox, time }));
     const heartbeats = (this.heartbeats = this.#stopLater(
@@ -237,7 +241,7 @@ export class Agent {
       case 'savedStarted':
         return this.#connect();
       case 'heartbeatEnded':
-        if (event.isAnswered && link.answered()) for (const part of this.#parts) part.resume?.();
+        if (event.isAnswered && link.answered()) mailbox.post({ kind: 'managerReturned' });
         return this.#steps.updateLink();
       case 'natsChanged':
         return this.#steps.updateLink();
@@ -256,6 +260,9 @@ export class Agent {
       case 'displaced':
         // Two agents with one key would share the pushes, and take each other's tunnels.
         return this.stop();
+      case 'connected':
+      case 'managerReturned':
+      case 'storeRestored':
       case 'managersListed':
       case 'enrolmentChanged':
       case 'handshakesRead':
@@ -267,7 +274,7 @@ export class Agent {
 
   #connect(gossip?: readonly string[]): void {
     this.endpoints.cluster.connect();
-    for (const part of this.#parts) part.connect?.(gossip);
+    this.state.mailbox.post({ kind: 'connected', gossip });
   }
 
   #removeNetworks(refusal: SkeinError): void {

@@ -4,13 +4,13 @@
 // mailbox.ts     the events
 // host-state.ts  what the host knows and saves
 // agent.ts       what each event causes
-// part.ts        the hooks by which a feature takes part
+// part.ts        the hooks of a feature
 // steps.ts       the seven steps from a share to the kernel
 
 export { Agent } from './agent';
 export { loadHostState, type HostState } from './host-state';
 export { Mailbox, type AgentEvent, type Poster } from './mailbox';
-export type { Part } from './part';
+export { isFault, type Part } from './part';
 export type * from './ports';
 export type * from './kernel/kernel-ports';
 export { newContainerRefused, noLimit } from './containers/cluster-access';
@@ -20,7 +20,12 @@ export type { AttachRequest, CommittedEndpoint } from './containers/registry-att
 export { withoutHosts } from './kernel/lost-backends';
 export { Reconciler } from './kernel/reconciler';
 export type { Repair } from './kernel/repairs';
-export { isCommitted, mayPass, type Description } from './managers/describe-endpoint';
+export {
+  isCommitted,
+  mayPass,
+  type Description,
+  type TakenName,
+} from './managers/describe-endpoint';
 export { HeartbeatLoop, heartbeatMs } from './managers/heartbeat-loop';
 export { limitReports, type HostReports } from './managers/host-reports';
 export { PushGate } from './managers/push-gate';

@@ -32,6 +32,10 @@ export type AgentEvent =
   | { readonly kind: 'leaseGranted'; readonly sentAt: Moment; readonly leaseMs: number }
   | { readonly kind: 'managersListed'; readonly areNew: boolean }
   | { readonly kind: 'enrolmentChanged' | 'natsChanged' | 'linkChanged' }
+  // The host has a share, or the registry has answered, and has perhaps named other hosts.
+  | { readonly kind: 'connected'; readonly gossip?: readonly string[] | undefined }
+  // The registry answers again after an outage. A restored store may lack what this host has sent.
+  | { readonly kind: 'managerReturned' | 'storeRestored' }
   // The registry is too old, an operator has removed the host, or another machine has its key.
   | { readonly kind: 'tooOld' | 'dismissed'; readonly refusal: SkeinError }
   | { readonly kind: 'displaced' }

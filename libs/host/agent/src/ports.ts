@@ -8,6 +8,7 @@ import type { Logger, Messenger } from '@skein/messaging';
 import type {
   BridgeGuardSource,
   ChangeWatch,
+  EgressSource,
   Names,
   OpenBridges,
   UnderlayFacts,
@@ -51,6 +52,7 @@ export interface AgentPorts {
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource;
   readonly openBridges?: OpenBridges;
+  readonly egress?: EgressSource;
   readonly peers: PeerLink;
   readonly sealing: Sealing;
   /** Parts may be added to this list until the first of them starts. */

@@ -157,14 +157,13 @@ export class AgentSteps {
     // 3. Answer the runtimes that wait for an address, before the kernel competes for the CPU.
     this.updateLink();
     waiters.check();
-    for (const part of parts) part.taken?.(changes);
     if (endpoints.attaches.shareChanged()) await new Promise<void>((goOn) => time.soon(goOn));
 
     // 4. Give the share to the ledgers and the parts.
     if (ledger.follow(changes?.endpoints ?? null, this.#isPushed))
-      for (const part of parts) part.restored?.();
+      this.state.mailbox.post({ kind: 'storeRestored' });
     services.follow(changes?.services ?? null);
-    for (const part of parts) part.share?.(changes);
+    for (const part of parts) part.shareChanged?.(changes);
 
     // 5. Plan the tunnel, and program the kernel and the names.
     await tunnel.follow(committed.peers);
@@ -180,7 +179,7 @@ export class AgentSteps {
     if (!isDone || changes.endpoints.some(isOwn)) {
       await heartbeats.programmed();
       await reconciler.guard.refresh();
-      await Promise.all(parts.map(async (part) => part.programmed?.()));
+      await Promise.all(parts.map(async (part) => part.kernelProgrammed?.()));
     }
 
     // 7. Tell the other hosts if no manager does. Only then does the round confirm its pushes.

@@ -3,10 +3,9 @@
 import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { readOwnFile } from '@skein/machine';
-import { isNetworkFile, readPodmanSetup, usualSetup } from './cni/podman-folder';
+import { isNetworkFile, readPodmanSetup, usualSetup } from './podman/podman-folder';
 import { deviceOfBridge, EngineApi } from './docker/engine-api';
 import { EngineSocket } from './docker/engine-socket';
-import type { RuntimeHost } from './runtime-plugin';
 
 const usualDockerSocket = '/run/docker.sock';
 const cniFolder = '/etc/cni/net.d';
@@ -19,7 +18,10 @@ const bridgeField = /"(?:network_interface|bridge)"\s*:\s*"([^"]+)"/g;
 export async function runtimeBridges({
   dockerSocket,
   stateDir,
-}: Pick<RuntimeHost, 'dockerSocket' | 'stateDir'>): Promise<string[]> {
+}: {
+  readonly dockerSocket?: string;
+  readonly stateDir: string;
+}): Promise<string[]> {
   // Docker may have been installed after Skein.
   const socket = dockerSocket ?? [usualDockerSocket].find(existsSync);
   const ofDocker = socket === undefined ? [] : await dockerBridges(socket);

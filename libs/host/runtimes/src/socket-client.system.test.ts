@@ -52,7 +52,6 @@ it('sends many requests over its few connections', async () => {
 });
 
 it.each([
-  ['/text', { maxBytes: 99_999 }, 'more than 99999 bytes'],
   ['/silent', { timeoutMs: 20 }, 'Headers Timeout'],
   ['/stalled', { timeoutMs: 20 }, 'Body Timeout'],
   ['/closed', {}, 'other side closed'],
@@ -91,8 +90,16 @@ it('aborts a request that waits for a connection, and one that runs', async () =
   expect(paths).toEqual(['/stalled', '/text']);
 });
 
-it('reads a stream beyond the limit of a text, with no character split', async () => {
-  open({ maxBytes: 10 });
+it('refuses a text beyond its limit, and frees the connection', async () => {
+  open();
+  for (let time = 0; time < 2; time += 1) {
+    const answer = await client.send({ path: '/text' });
+    await expect(client.text(answer, 99_999)).rejects.toThrow('more than 99999 bytes');
+  }
+});
+
+it('reads a stream with no character split', async () => {
+  open();
   const { body } = await client.send({ path: '/text', isStream: true });
   const parts = await body.setEncoding('utf8').toArray();
   expect(parts.join('')).toBe('é'.repeat(50_000));
@@ -113,5 +120,4 @@ it('fails all requests when it is closed', async () => {
   const failed = { status: 'rejected', reason: { code: 'UND_ERR_DESTROYED' } };
   expect(await asked).toMatchObject([failed, failed]);
   await expect(get('/text')).rejects.toMatchObject(failed.reason);
-  expect(client.isClosed).toBe(true);
 });

@@ -6,8 +6,6 @@ import { buildConnector, Pool, type Dispatcher } from 'undici';
 export interface SocketClientOptions {
   /** Further requests wait for a free connection. Default: 1. */
   readonly connections?: number;
-  /** The limit of an answer that is read as text. */
-  readonly maxBytes?: number | undefined;
   /** Called just before each connection. It rejects if none may be made. */
   readonly beforeConnect?: () => Promise<void>;
   /** How long the answer may take to begin, and how long it may pause. */
@@ -30,6 +28,7 @@ export type SocketResponse = Pick<Dispatcher.ResponseData, 'statusCode' | 'body'
 
 /** Podman's service ends only when it has no connection. */
 const keepUnusedMs = 4_000;
+const maxLineLength = 1_048_576;
 
 /** undici takes 0 for no limit. */
 const limitOf = (value: number): number => (value === Infinity ? 0 : value);
@@ -53,10 +52,6 @@ export class SocketClient {
           (refusal: Error) => opened(refusal, null),
         ),
     });
-  }
-
-  get isClosed(): boolean {
-    return this.#pool.destroyed;
   }
 
   /** All requests fail, also later ones. */
@@ -86,8 +81,7 @@ export class SocketClient {
   }
 
   /** The limit is checked here, since undici's `maxResponseSize` would also end a stream. */
-  async text({ body }: SocketResponse): Promise<string> {
-    const { maxBytes = Infinity } = this.options;
+  async text({ body }: SocketResponse, maxBytes = Infinity): Promise<string> {
     const chunks: Buffer[] = [];
     let bytes = 0;
     for await (const chunk of body as AsyncIterable<Buffer>) {
@@ -96,5 +90,16 @@ export class SocketClient {
       chunks.push(chunk);
     }
     return Buffer.concat(chunks).toString();
+  }
+
+  /** Returns the lines of an answer that is a stream. */
+  async *lines({ body }: SocketResponse): AsyncGenerator<string> {
+    let rest = '';
+    for await (const chunk of body.setEncoding('utf8')) {
+      const lines = `${rest}${String(chunk)}`.split('\n');
+      rest = lines.pop() ?? '';
+      if (rest.length > maxLineLength) throw new Error('the answer has a line that is too long');
+      yield* lines;
+    }
   }
 }

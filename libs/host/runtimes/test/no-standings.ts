@@ -1,8 +1,9 @@
 // For tests whose containers have no namesakes.
 
-import type { ContainerStandings } from '../src/projects/container-standings';
+import type { Standings } from '../src/projects/container-standings';
 
-export function noStandings(): ContainerStandings {
-  const idle = { labelsOf: () => ({}), containersOf: () => [], keepOnly: () => undefined };
-  return idle as unknown as ContainerStandings;
+export function noStandings(): Standings {
+  const nothing = (): undefined => undefined;
+  const decisions = { labelsOf: () => ({}), containersOf: () => [] };
+  return { ...decisions, onChange: nothing, keepOnly: nothing, shareChanged: nothing };
 }

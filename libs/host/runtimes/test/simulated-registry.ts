@@ -6,7 +6,7 @@ import {
   readPluginState,
 } from '../src/docker/plugin-core/plugin-state-journal';
 import { PluginCore } from '../src/docker/plugin-core/plugin-core';
-import type { KnownNetwork } from '../src/docker/plugin-core/networks';
+import type { KnownNetwork } from '../src/containers/networks/declarations';
 import { readCall, type Method } from '../src/docker/plugin-core/protocol';
 
 export const web: KnownNetwork = {

@@ -132,7 +132,7 @@ export class KeepsRunning {
     if (this.owed.has(container) && !mayBeDrained && !error.includes('host_draining'))
       this.deadlines.wrong('P12', retriedWithinMs, down);
     const named = new RegExp(`\\b${spec.name}\\b| and \\d+ more`);
-    if (!runtimes.faults().some(({ message }) => named.test(message)))
+    if (!runtimes.problems().some(({ message }) => named.test(message)))
       this.deadlines.wrong('P7', retriedWithinMs, `${down}, and no fault names it`);
   }
 }

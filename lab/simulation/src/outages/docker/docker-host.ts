@@ -1,9 +1,8 @@
 // A simulated host with a Docker engine. Its agent has the production plugins.
 
-import type { AgentPorts, StatePorts } from '@skein/agent';
+import type { AgentPorts, Part, StatePorts } from '@skein/agent';
 import { silentLogger, type Logger } from '@skein/messaging';
-import { Runtimes } from '@skein/runtimes';
-import { DisabledIpv6, DockerPlugin, ServiceChecks } from '@skein/runtimes/plugins';
+import { DisabledIpv6, DockerPlugin, Enrolment, Runtimes, ServiceChecks } from '@skein/runtimes';
 import { Place } from '../../place';
 import { bare } from '../../system/committed';
 import { Host, type HostWorld } from '../../system/host';
@@ -16,7 +15,9 @@ import { PluginDisk } from './plugin-disk';
 export class DockerHost extends Host {
   readonly engine: Engine;
   names = new AnnouncedNames();
-  runtimes = new Runtimes();
+  runtimes = new Runtimes([]);
+  /** The parts of the agent that runs, to which its plugins are added. */
+  private parts: Part[] = [];
   private readonly pluginDisk = new PluginDisk();
   private readonly notes = new Map<string, object>();
   private readonly logger: Logger;
@@ -38,14 +39,15 @@ export class DockerHost extends Host {
 
   override startAgent(): void {
     if (this.place.isUp || !this.isOn) return;
-    this.runtimes = new Runtimes();
     super.startAgent();
     const { engine, kernel, place } = this;
     const { endpoints } = this.agent!;
     const common = { hostId: this.id, time: place.time, logger: this.logger };
+    const enrolment = new Enrolment({ ...common, cluster: endpoints.side });
     const docker = new DockerPlugin({
       ...common,
       endpoints,
+      enrolment,
       bootId: this.bootId,
       createServer: (handler) => ({
         start: async () => engine.client.agentStarted(handler),
@@ -59,17 +61,22 @@ export class DockerHost extends Host {
       }),
       sandboxes: {
         isNamespace: (path) => kernel.sandboxes.has(path),
+        areShared: () => true,
         routesField: async () => ({}),
       },
       newEndpointId: () => `d${this.id}x${(this.endpointIds += 1)}`,
     });
     const checks = new ServiceChecks({
       ...common,
+      cluster: endpoints.side,
       namespaceOf: String,
       run: async ({ address }) => (this.isListeningAt(address) ? null : 'connection refused'),
     });
-    void docker.start();
-    this.runtimes.use([docker, new DisabledIpv6(common), checks], endpoints);
+    const disabledIpv6 = new DisabledIpv6({ ...common, endpoints });
+    this.runtimes = new Runtimes([docker]);
+    this.parts.push(enrolment, docker, disabledIpv6, checks, this.runtimes);
+    void docker.listen();
+    disabledIpv6.start();
     if (engine.state === 'off') engine.boot();
   }
 
@@ -107,8 +114,8 @@ export class DockerHost extends Host {
 
   protected override ports(): AgentPorts {
     const ports = super.ports();
-    const { runtimes, names } = this;
-    return { ...ports, names, parts: [...ports.parts, runtimes] };
+    this.parts = [...ports.parts];
+    return { ...ports, names: this.names, parts: this.parts };
   }
 
   private isListeningAt(address: string): boolean {

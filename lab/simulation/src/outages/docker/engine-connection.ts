@@ -2,7 +2,7 @@
 
 import { elapsed } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
-import { callTimeoutMs, type EngineConnection, type EngineRequest } from '@skein/runtimes/plugins';
+import { callTimeoutMs, type EngineConnection, type EngineRequest } from '@skein/runtimes';
 import type { Place } from '../../place';
 import type { Engine } from './engine';
 import { answer } from './engine-routes';

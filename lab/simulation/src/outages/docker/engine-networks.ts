@@ -1,7 +1,7 @@
 // The engine's network objects and endpoints, with the plugin calls in the order of libnetwork.
 
 import { Mutex } from '@skein/basics';
-import type { Method, NetworkObject } from '@skein/runtimes/plugins';
+import type { Method, NetworkObject } from '@skein/runtimes';
 import type { Random } from '../../random';
 import { bare } from '../../system/committed';
 import type { SimulatedKernel } from '../../system/kernel';

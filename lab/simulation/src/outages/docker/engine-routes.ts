@@ -1,7 +1,7 @@
 // The part of the engine's API that the plugin uses. An inspection waits for the container's lock,
 // and lists do not.
 
-import type { EngineRequest, NetworkObject } from '@skein/runtimes/plugins';
+import type { EngineRequest, NetworkObject } from '@skein/runtimes';
 import { labelsOf, type Container } from './container';
 import type { Engine } from './engine';
 import { EngineError } from './plugin-client';

@@ -2,7 +2,7 @@
 // and exits if that lasts. The engine then retries for a while (moby, pkg/plugins/client.go).
 
 import { elapsed } from '@skein/basics';
-import type { CallHandler, Method } from '@skein/runtimes/plugins';
+import type { CallHandler, Method } from '@skein/runtimes';
 import type { Place } from '../../place';
 import type { Random } from '../../random';
 

@@ -5,7 +5,7 @@ import {
   PluginStateJournal,
   readPluginState,
   type DockerPorts,
-} from '@skein/runtimes/plugins';
+} from '@skein/runtimes';
 import type { Random } from '../../random';
 
 export class PluginDisk {

@@ -1,8 +1,8 @@
 // What the reconciler needs from the host, besides the kernel itself.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
-import type { BridgeGuard, KernelLimits } from '@skein/dataplane';
-import type { KernelObject } from '@skein/kernel';
+import type { BridgeGuard, DesiredState, KernelLimits } from '@skein/dataplane';
+import type { Change, KernelObject } from '@skein/kernel';
 import type { LookupRule } from '@skein/share';
 import type { RecordChange, ServiceChange } from '../share/share-intake';
 
@@ -36,6 +36,13 @@ export interface BridgeGuardSource {
   adopt(found: BridgeGuard): void;
   /** It is another object after each change. */
   readonly guard: BridgeGuard;
+}
+
+/** Chooses among the egress hosts of each route. */
+export interface EgressSource {
+  readonly view: Parameters<DesiredState['setEgressView']>[0];
+  /** Gets the changes that the kernel was just given, to move open connections to a new route. */
+  applied(changes: readonly Change[], desired: DesiredState): void;
 }
 
 /** The patterns of the domain rules, by the namespace of each network with a policy. */

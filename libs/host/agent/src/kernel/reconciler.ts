@@ -28,7 +28,6 @@ import {
   type TunnelPlan,
 } from '@skein/dataplane';
 import type { Fault } from '@skein/problems';
-import type { Part } from '../part';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, lostPortsOf, type FailedChange } from './faults';
@@ -39,6 +38,7 @@ import { mappedPortsOf, withoutMappedPorts } from './mapped-ports';
 import type {
   BridgeGuardSource,
   ChangeWatch,
+  EgressSource,
   Look,
   Names,
   OpenBridges,
@@ -65,7 +65,9 @@ export interface ReconcilerOptions extends Needs<'kernel' | 'logger'> {
   readonly watch?: ChangeWatch;
   readonly names: Names;
   readonly dockerBridge?: BridgeGuardSource | undefined;
-  readonly parts?: readonly Part[] | undefined;
+  readonly egress?: EgressSource | undefined;
+  /** The probes have a socket in each namespace. */
+  readonly peers?: { release?(netns: string): void };
   readonly time: Pick<Time, 'after' | 'monotonicMs' | 'wallMs'>;
 }
 
@@ -369,8 +371,8 @@ export class Reconciler {
   }
 
   async #pass(): Promise<Pass> {
-    const { kernel, settings, dockerBridge, parts = [], logger } = this.options;
-    for (const part of parts) part.desire?.(this.#desired);
+    const { kernel, settings, dockerBridge, egress, logger } = this.options;
+    if (egress !== undefined) this.#desired.setEgressView(egress.view);
     if (dockerBridge !== undefined) this.#desired.setBridgeGuard(dockerBridge.guard);
     const narrowed = this.#desired.policies.settle();
     this.#desired.followMappedPorts(dockerBridge?.guard.mapped);
@@ -411,7 +413,7 @@ export class Reconciler {
     }
     await this.#closeUnfiltered();
     await this.#yieldPorts();
-    for (const part of parts) part.applied?.(changes, this.#desired);
+    egress?.applied(changes, this.#desired);
     trackOlderConnections(kernel.connections, this.#desired, made).catch((thrown: unknown) =>
       logger.failed('track open connections', { fault: String(thrown) }),
     );
@@ -450,7 +452,7 @@ export class Reconciler {
   #release(netns: string): void {
     this.options.names.release(netns);
     this.options.watch?.release(netns);
-    for (const part of this.options.parts ?? []) part.release?.(netns);
+    this.options.peers?.release?.(netns);
     this.#dropped.spoofed.delete(netns);
   }
 

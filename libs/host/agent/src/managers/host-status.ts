@@ -14,8 +14,8 @@ export interface HostStatusOptions extends Needs<'hostId' | 'bootId'> {
   readonly netnsPrefix: string;
   readonly current: CurrentShare;
   readonly reconciler: Reconciler;
-  /** The parts with faults that concern the whole host. */
-  readonly faultSources: () => readonly { faults?(): readonly Fault[] }[];
+  /** Returns the faults that concern the whole host. */
+  readonly hostFaults: () => Fault[];
 }
 
 /** The faults of a reply must fit into one message. */
@@ -36,8 +36,8 @@ export class HostStatus {
 
   /** Faults with a wider effect come first. */
   get faults(): readonly Fault[] {
-    const { faultSources, reconciler } = this.options;
-    const ofHost = faultSources().flatMap((source) => source.faults?.() ?? []);
+    const { hostFaults, reconciler } = this.options;
+    const ofHost = hostFaults();
     if (this.failure !== undefined)
       ofHost.unshift(fault('program_failed.kernel', { error: this.failure }, {}));
     return [...ofHost, ...this.#lastAttach.faults, ...reconciler.faults].slice(0, maxFaults);

@@ -27,6 +27,8 @@ import { entriesFor, type Receiver } from './entries';
 export interface PeerLink {
   /** A frame that can't be sent is lost. */
   send(networkId: string, address: string, frame: Uint8Array): void;
+  /** Closes the socket in a namespace that will be deleted or created again. */
+  release?(netns: string): void;
 }
 
 /** Makes a statement small, and unreadable and unforgeable for whoever has no gossip key: listings may contain secrets. */

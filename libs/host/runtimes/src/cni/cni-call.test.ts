@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals';
 import { addressesIn, readCall, resultOf, type CniError } from './cni-call';
-import { idPrefixes } from './container-interfaces';
+import { idPrefixes } from './endpoint-ids';
 
 const environment = ['ADD', 'c1', '/run/netns/a', 'eth0', ''];
 const textOf = (config: object | string, env: readonly string[] = environment): string =>

@@ -18,14 +18,14 @@ const common = { hostId: 'h1', time: systemTime, logger: silentLogger };
 
 let stateDir: string;
 let path: string;
-let plugin: CniPlugin | undefined;
+let folder: CallFolder | undefined;
 
 beforeEach(() => {
   stateDir = mkdtempSync(join(tmpdir(), 'skein-cni-'));
   path = join(stateDir, 'calls');
 });
 afterEach(() => {
-  plugin?.stop();
+  folder?.stop();
   rmSync(stateDir, { recursive: true, force: true });
 });
 
@@ -49,9 +49,9 @@ function startAgentWithoutManager(): void {
   const { endpoints, link } = withGivenRegistry({ ...common, request });
   endpoints.cluster.connect();
   link.update(false);
-  const names = { expectServers: async () => undefined, useServers: () => undefined };
-  plugin = new CniPlugin({ ...common, bootId: 'boot', path, stateDir, endpoints, names });
-  plugin.start();
+  const plugin = new CniPlugin({ ...common, endpoints });
+  folder = new CallFolder({ ...common, path, answer: (call) => plugin.answer(call) });
+  folder.start();
 }
 
 it('refuses an attach that an earlier run of the agent has begun', async () => {

@@ -1,8 +1,6 @@
-// Interfaces of this host's containers: the endpoints, and their names, for runtimes that start the plugin's script. An
-// endpoint's id says which container it belongs to, so the host's share is all the state that is needed.
+// Attaches and detaches the interfaces of containers, with their names, for the runtimes that start
+// the plugin's script.
 
-import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import {
   noLimit,
   type AttachRequest,
@@ -18,31 +16,26 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
-import {
-  chosenAliasesOf,
-  cniIdStart,
-  hasPolicy,
-  hasSelectiveEgress,
-  projectLabel,
-  projectOf,
-} from '@skein/share';
-import { endpointNames } from '../docker/plugin-core';
-import { skeinLabels } from '../container-labels';
+import { chosenAliasesOf, hasPolicy, hasSelectiveEgress } from '@skein/share';
+import { projectLabel, projectOf } from '@skein/share';
+import type { Labels } from '../containers/container';
+import { skeinLabels } from '../containers/container-labels';
+import { endpointNames, type EndpointNames } from '../containers/container-names';
+import { portLabels, type PublishedPort } from '../containers/published-ports';
 import type { Needs } from '../needs';
-import type { ContainerNames, ContainerStandings } from '../projects/container-standings';
-import { portLabels, type PublishedPort } from '../services/published-ports';
-import { podmanLabels } from './podman-events';
+import type { Standings } from '../projects/container-standings';
+import { defaultName, idOf, idPrefixes, type InterfaceKey } from './endpoint-ids';
 import { hasInterface } from './sandbox-checks';
 import { reportWayOut } from './way-out';
 
-/** An interface of a container, as its runtime names it. */
-export interface InterfaceKey {
-  /** Name of the runtime's configuration or network. */
-  readonly configName: string;
-  readonly containerId: string;
-  readonly ifname: string;
-  /** Only for a rootless container. */
-  readonly uid?: number | undefined;
+/** Podman, which may be the runtime behind a call of netavark or of CNI. */
+export interface AskableRuntime {
+  readonly isListening: boolean;
+  /** Returns the labels of a container that is starting, or undefined if it is not Podman's. */
+  labelsOf(containerId: string): Promise<Labels | undefined>;
+  attached(spec: InterfaceSpec): Promise<void>;
+  /** The error begins with its code. */
+  refused(containerId: string, error: string): void;
 }
 
 export interface InterfaceSpec extends InterfaceKey {
@@ -58,10 +51,10 @@ export interface InterfaceSpec extends InterfaceKey {
   readonly addresses: readonly string[];
   readonly mac: string | undefined;
   readonly ports: readonly PublishedPort[];
-  /** Podman passes none: `PodmanReporter` sends them. */
+  /** Podman passes none: the reporter sends them. */
   readonly labels?: Readonly<Record<string, string>>;
   /** What Podman has told about the container. Absent: it is asked if need be. */
-  readonly told?: ContainerNames;
+  readonly told?: EndpointNames;
 }
 
 export interface AttachedInterface {
@@ -81,8 +74,8 @@ export interface ContainerInterfacesOptions extends Needs<
 > {
   /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
-  readonly podmanSocket?: string | undefined;
-  readonly standings?: Pick<ContainerStandings, 'labelsOf'> | undefined;
+  readonly podman?: AskableRuntime | undefined;
+  readonly standings?: Pick<Standings, 'labelsOf'> | undefined;
 }
 
 /** Must be shorter than the time that the plugin's script waits for an attach. */
@@ -90,8 +83,6 @@ const callLimitMs = 50_000;
 /** How long the registry waits until the hosts of the network have programmed a change. */
 const programWaitMs = 5_000;
 const maxAliases = 16;
-/** How the ids of rootless containers' endpoints begin. The user's id follows. */
-export const userIdStart = `${cniIdStart}u`;
 
 export class ContainerInterfaces {
   /** The last call for each interface, by the start of the endpoint's id. The next call for the interface waits for it. */
@@ -131,7 +122,7 @@ export class ContainerInterfaces {
   detach(key: InterfaceKey, callId = ''): Promise<void> {
     const { endpoints } = this.options;
     return this.#inOrder(key, async () => {
-      // A host without a share detaches nothing now. `LeftoverSweep` finds the endpoint later.
+      // A host without a share detaches nothing now. The search for leftovers finds the endpoint later.
       await endpoints.cluster.demandConnected().catch(() => undefined);
       if (!endpoints.cluster.isConnected) return;
       for (const { id, networkId } of await this.endpointsOf(key)) {
@@ -154,7 +145,7 @@ export class ContainerInterfaces {
 
   /** The identity by which the host recognizes the container when it starts again. Podman names the interface of a pod after the pod. */
   containerOf({ name, containerId: id, runtime }: InterfaceSpec): KnownContainer {
-    const isListed = runtime === 'podman' && existsSync(this.options.podmanSocket ?? '');
+    const isListed = runtime === 'podman' && this.options.podman?.isListening === true;
     return { name: name ?? id, id, ...(isListed && { isListed }) };
   }
 
@@ -211,8 +202,10 @@ export class ContainerInterfaces {
     const hasAlias = chosenAliasesOf({ aliases: usableNames(spec).aliases }).length > 0;
     const found =
       spec.told ?? (hasAlias ? await this.#lookUp(spec).catch(() => undefined) : undefined);
-    const aliases = spec.aliases.filter((alias) => alias.toLowerCase() !== found?.service);
-    const unclaimed = { ...spec, aliases };
+    const aliases = (found ?? spec).aliases.filter(
+      (alias) => alias.toLowerCase() !== found?.service,
+    );
+    const withoutService = { ...spec, aliases };
     // Its project decides which network gets the default route.
     const project = found && projectOf(found) && { [projectLabel]: projectOf(found) };
     const request = {
@@ -231,11 +224,13 @@ export class ContainerInterfaces {
       const isUnnamed = known.some(({ id }) => id === ids.unnamed);
       const endpoint = await (isUnnamed
         ? ask({ endpointId: ids.unnamed })
-        : ask({ endpointId: ids.named, ...usableNames(unclaimed) }).catch((thrown: unknown) => {
-            if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
-            return ask({ endpointId: ids.unnamed });
-          }));
-      if (endpoint.id === ids.unnamed) await this.#shareNames(unclaimed, ids.unnamed);
+        : ask({ endpointId: ids.named, ...usableNames(withoutService) }).catch(
+            (thrown: unknown) => {
+              if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
+              return ask({ endpointId: ids.unnamed });
+            },
+          ));
+      if (endpoint.id === ids.unnamed) await this.#shareNames(withoutService, ids.unnamed);
       await this.#introduce(endpoint, spec, { given: request.labels, found }, isWanted);
       await reportWayOut(this.options, endpoint, spec);
       return this.#describe(endpoint, runtime);
@@ -247,16 +242,18 @@ export class ContainerInterfaces {
   }
 
   /** Undefined if Podman cannot be asked, or does not know the container. */
-  async #lookUp({ containerId, name = '' }: InterfaceSpec): Promise<ContainerNames | undefined> {
-    const { podmanSocket } = this.options;
-    const labels = podmanSocket && (await podmanLabels(podmanSocket, containerId));
-    return labels ? endpointNames({ name, labels }).names : undefined;
+  async #lookUp(spec: InterfaceSpec): Promise<EndpointNames | undefined> {
+    const { containerId, name = '' } = spec;
+    const labels = await this.options.podman?.labelsOf(containerId);
+    // A configuration for CNI may ask for no aliases.
+    const aliases = spec.aliases.length > 0 ? spec.aliases : undefined;
+    return labels && endpointNames({ name, labels, aliases }).names;
   }
 
   async #introduce(
     endpoint: CommittedEndpoint,
     spec: InterfaceSpec,
-    { given, found }: { given: Record<string, string>; found: ContainerNames | undefined },
+    { given, found }: { given: Record<string, string>; found: EndpointNames | undefined },
     isWanted: () => boolean,
   ): Promise<void> {
     const { endpoints, standings } = this.options;
@@ -269,7 +266,7 @@ export class ContainerInterfaces {
     const find = async () => {
       const names = found ?? (await this.#lookUp(spec));
       if (names === undefined) return undefined;
-      const { aliases } = usableNames(spec);
+      const { aliases } = names;
       const place = { endpointId, networkId, containerId, aliases };
       const unknown = { keepsData: undefined, siblings: undefined };
       const standing = standings?.labelsOf({ ...names, ...place, ...unknown });
@@ -299,8 +296,8 @@ export class ContainerInterfaces {
       const own = address(withoutPrefix(prefixed));
       return subnets.find((subnet) => contains(cidr(subnet.cidr), own))?.gateway;
     });
-    const own = gateways.filter((each) => each !== undefined);
-    const gateway = own.find((each) => !each.includes(':')) ?? own[0] ?? resolverAddress;
+    const own = gateways.filter((text) => text !== undefined);
+    const gateway = own.find((text) => !text.includes(':')) ?? own[0] ?? resolverAddress;
     // With netavark, Podman leaves out the host's search domains if a network has one.
     const ofHost = runtime === 'podman' ? (this.options.searchDomains?.() ?? []) : [];
     const dns = { nameservers: nameserversFor(gateway), search: [searchDomain, ...ofHost] };
@@ -340,44 +337,4 @@ function usableNames({ name, aliases }: InterfaceSpec): { name?: string; aliases
   );
   const kept = [...others].slice(0, maxAliases);
   return own === undefined ? { aliases: kept } : { name: own, aliases: kept };
-}
-
-/** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
-export function idPrefixes({ configName, containerId, ifname, uid }: InterfaceKey): {
-  readonly ofConfig: string;
-  readonly ofInterface: string;
-} {
-  const ofConfig =
-    uid === undefined ? `${cniIdStart}${digest(configName, 8)}-` : `${userIdStart}${uid}-`;
-  return { ofConfig, ofInterface: `${ofConfig}${interfaceDigest(containerId, ifname)}-` };
-}
-
-/** Undefined for an endpoint of root. */
-export function uidOf(endpointId: string): number | undefined {
-  if (!endpointId.startsWith(userIdStart)) return undefined;
-  return Number.parseInt(endpointId.slice(userIdStart.length), 10);
-}
-
-export function interfaceDigest(containerId: string, ifname: string): string {
-  return digest(`${containerId}/${ifname}`, 20);
-}
-
-export function interfaceDigestIn(endpointId: string): string {
-  return endpointId.split('-')[2] ?? '';
-}
-
-/**
- * The registry's default name is made from the start of the id, which is the same for all
- * containers of a configuration.
- */
-function defaultName(endpointId: string): string {
-  return `ep-${digest(endpointId, 12)}`;
-}
-
-function idOf(key: InterfaceKey, callId: string): string {
-  return `${idPrefixes(key).ofInterface}${callId.replace(/\W/g, '')}`;
-}
-
-function digest(text: string, length: number): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, length);
 }

@@ -3,7 +3,7 @@
 import { SkeinError, maxHostPorts } from '@skein/contracts';
 import { formatAddress, parseAddress } from '@skein/ip';
 import { portsOverlap, type SharedPort } from '@skein/share';
-import type { PublishedPort } from '../services/published-ports';
+import type { PublishedPort } from '../containers/published-ports';
 
 /** Joins consecutive ports. Throws for ports that cannot be published, or that overlap `taken`. */
 export function hostPortsOf(

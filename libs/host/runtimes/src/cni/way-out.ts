@@ -3,8 +3,8 @@
 
 import type { CommittedEndpoint, HostEndpoints } from '@skein/agent';
 import { isNamespace } from '@skein/netlink';
-import { routesField } from '../default-routes';
-import type { PublishedPort } from '../services/published-ports';
+import { routesField } from '../containers/sandboxes';
+import type { PublishedPort } from '../containers/published-ports';
 import { hostPortsOf } from './host-ports';
 
 export async function reportWayOut(

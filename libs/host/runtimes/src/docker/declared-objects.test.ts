@@ -1,6 +1,7 @@
 // Which networks of Compose an agent reports as used.
 
 import { expect, it } from '@jest/globals';
+import { Mutex } from '@skein/basics';
 import { DeclaredObjects } from './declared-objects';
 import type { EngineNetwork } from './plugin-core';
 
@@ -19,7 +20,7 @@ const objectOf = (id: string): EngineNetwork => ({
 it('keeps a network whose object it has found without saved state, until that object is gone', async () => {
   const reports: boolean[] = [];
   const declared = new DeclaredObjects({
-    usedNetworks: { report: (isUsed: (asked: object) => boolean) => reports.push(isUsed(network)) },
+    usedNetworks: { mutex: new Mutex(), report: (isUsed: (asked: object) => boolean) => reports.push(isUsed(network)) },
     pluginState: { bindings: new Map(), replacements: new Map(), placeholders: new Map() },
   } as never);
   await declared.report([objectOf('found')]);

@@ -1,10 +1,10 @@
 // Finds the networks that the engine's objects stand for, and binds late-bound objects to them.
 
 import { mayPass, type TimeLimit } from '@skein/agent';
-import { Mutex } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
-import type { Enrolment } from '../enrolment';
-import type { UsedNetworks } from '../used-networks';
+import type { WantedNetwork } from '../containers/networks/declarations';
+import type { Enrolment } from '../containers/networks/enrolment';
+import type { ComposeNetwork, UsedNetworks } from '../containers/networks/used-networks';
 import type { ContainerSummary, EngineApi, EngineInfo } from './engine-api';
 import {
   declarationFor,
@@ -14,7 +14,6 @@ import {
   objectsOfPool,
   type EngineNetwork,
   type PluginState,
-  type WantedNetwork,
 } from './plugin-core';
 
 export interface DeclaredObjectsOptions {
@@ -28,8 +27,6 @@ const listLimitMs = 15_000;
 
 export class DeclaredObjects {
   engine: EngineInfo | undefined;
-  /** A report that began before a declaration would take the network away again. */
-  readonly #mutex = new Mutex();
   /** The networks that were declared for placeholders, by the ids of those. */
   readonly #ofPlaceholders = new Map<string, string>();
   /** The ids of the objects that are older than this agent. */
@@ -38,18 +35,19 @@ export class DeclaredObjects {
   constructor(private readonly options: DeclaredObjectsOptions) {}
 
   report(objects: readonly EngineNetwork[], deadline?: TimeLimit): Promise<void> {
-    return this.#mutex.pass(() => {
-      const { ids, names } = this.#used(objects);
-      return this.options.usedNetworks.report(
-        ({ id, engineName }) => ids.has(id) || names.has(engineName),
-        deadline,
-      );
-    });
+    const { usedNetworks } = this.options;
+    return usedNetworks.mutex.pass(() => usedNetworks.report(this.usage(objects), deadline));
+  }
+
+  /** Returns a function that tells whether an engine with these objects uses a network. */
+  usage(objects: readonly EngineNetwork[]): (network: ComposeNetwork) => boolean {
+    const { ids, names } = this.#used(objects);
+    return ({ id, engineName }) => ids.has(id) || names.has(engineName);
   }
 
   async declarePlaceholder(object: EngineNetwork, deadline: TimeLimit): Promise<WantedNetwork> {
     const users = await this.options.api.listed({ network: [object.name] }, listLimitMs);
-    return this.#mutex.pass(async () => {
+    return this.options.usedNetworks.mutex.pass(async () => {
       const network = await this.#declare(object, fixedAddressesOf(users), deadline);
       this.#ofPlaceholders.set(object.id, network.id);
       return network;
@@ -59,7 +57,7 @@ export class DeclaredObjects {
   /** Binds a late-bound object to its network, unless it is bound to one that exists. `poolIds` are noted as its pools. */
   bind(object: EngineNetwork, deadline: TimeLimit, ...poolIds: string[]): Promise<void> {
     const { enrolment, pluginState } = this.options;
-    return this.#mutex.pass(async () => {
+    return this.options.usedNetworks.mutex.pass(async () => {
       const bound = pluginState.bindings.get(object.id);
       const known = bound && enrolment.find(bound.network);
       const network = known ?? (await this.#declare(object, [], deadline));

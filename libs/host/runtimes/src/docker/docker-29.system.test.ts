@@ -9,12 +9,8 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { EngineApi } from './engine-api';
 import { EngineSocket } from './engine-socket';
 import { fixedAddressesOf } from './declared-objects';
-import {
-  declarationFor,
-  planSwarmObjects,
-  type NetworkObject,
-  type WantedNetwork,
-} from './plugin-core';
+import type { WantedNetwork } from '../containers/networks/declarations';
+import { declarationFor, planSwarmObjects, type NetworkObject } from './plugin-core';
 
 let folder: string;
 let engine: Server;

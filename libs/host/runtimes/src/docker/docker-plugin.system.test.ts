@@ -10,6 +10,7 @@ import { withGivenRegistry } from '@skein/agent/test';
 import { attachOwnContract, detachOwnContract, SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { Enrolment } from '../containers/networks/enrolment';
 import { DockerPlugin } from './docker-plugin';
 import { systemPorts } from './system-ports';
 import { EngineApi } from './engine-api';
@@ -56,9 +57,10 @@ beforeEach(async () => {
       silentLogger,
     ),
     endpoints: host.endpoints,
+    enrolment: new Enrolment({ hostId: 'h1', cluster: host.endpoints.side, logger: silentLogger }),
     logger: silentLogger,
   });
-  await plugin.start();
+  await plugin.listen();
 });
 afterEach(async () => {
   await plugin.stop();
@@ -66,9 +68,9 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function connect(): Promise<void> {
+function connect(): void {
   host.endpoints.cluster.connect();
-  return plugin.connect(host.endpoints.side);
+  plugin.event({ kind: 'connected' });
 }
 
 function askForAddress(): Promise<string> {
@@ -89,7 +91,7 @@ it.each([
   ['detaches an endpoint whose attach has an unknown outcome', 'unknown_outcome', 1],
   ['detaches nothing after a refused attach', 'pool_exhausted', 0],
 ] as const)('%s', async (_, code, times) => {
-  await connect();
+  connect();
   errors = [new SkeinError(code, 'simulated')];
   expect(await askForAddress()).toContain('pool_exhausted');
   expect(new Set(attached).size).toBe(1);
@@ -101,7 +103,7 @@ it('answers calls that need only its own state before the cluster is reached, an
   expect(await ask('/NetworkDriver.GetCapabilities', {})).toContain('local');
   expect(await ask('/NetworkDriver.Leave', { NetworkID: 'n', EndpointID: 'e' })).toBe('{}');
   expect(attached).toEqual([]);
-  await connect();
+  connect();
   expect(await address).toContain('pool_exhausted');
 });
 
@@ -109,12 +111,12 @@ it.each([
   ['before the cluster was ever reached', false],
   ['after the cluster was reached', true],
 ])('refuses calls without waiting during an outage %s', async (_, wasReached) => {
-  if (wasReached) await connect();
+  if (wasReached) connect();
   nowMs += 10_000;
   expect(await askForAddress()).toContain("unavailable: Skein's cluster does not answer");
   expect(attached).toEqual([]);
   expect(host.link.answered()).toBe(true);
-  if (!wasReached) await connect();
+  if (!wasReached) connect();
   expect(await askForAddress()).toContain('pool_exhausted');
 });
 
@@ -123,7 +125,7 @@ it('starts a new container that has its address from a manager, although a heart
   jest.spyOn(EngineApi.prototype, 'containerNamesOn').mockResolvedValue(new Map([['e', 'new']]));
   const Interface = { Address: '10.1.0.2/24', MacAddress: '02:42:0a:01:00:02' };
   granted = { networkId: 'n1', addresses: [Interface.Address], mac: Interface.MacAddress };
-  await connect();
+  connect();
   await ask('/NetworkDriver.CreateNetwork', {
     NetworkID: 'o1',
     Options: { 'com.docker.network.generic': { net: 'web' } },

@@ -1,52 +1,33 @@
 // Docker's network plugin on one host: executes the decisions of the plugin core at the registry and saves the plugin's state. Its
 // socket is open before the agent has a share: calls that need only the plugin's state are answered, and the others wait.
 
-import {
-  newContainerRefused,
-  UsedIdError,
-  type AttachRequest,
-  type ClusterSide,
-  type ShareChanges,
-  type TimeLimit,
-} from '@skein/agent';
+import { newContainerRefused, UsedIdError } from '@skein/agent';
+import type { AgentEvent, AttachRequest, Part, ShareChanges, TimeLimit } from '@skein/agent';
 import { tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/contracts';
+import type { Report } from '@skein/problems';
 import { hasPolicy } from '@skein/share';
+import type { KnownNetwork } from '../containers/networks/declarations';
+import type { Enrolment } from '../containers/networks/enrolment';
+import { UsedNetworks } from '../containers/networks/used-networks';
+import type { RuntimeAnswers } from '../containers/runtimes';
+import type { DownContainer } from '../containers/starts/start-plan';
 import type { Needs } from '../needs';
 import { ContainerStandings } from '../projects/container-standings';
-import { RefusedStarts } from '../refused-starts';
-import type { DownContainer, RuntimePlugin } from '../runtime-plugin';
-import {
-  PluginCore,
-  type Action,
-  type Attached,
-  type AttachOrder,
-  type Call,
-  type JoinedSandbox,
-  type KnownNetwork,
-} from './plugin-core';
 import { callHandler } from './call-handler';
 import type { DockerPorts } from './docker-ports';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
 import { EngineLink, type EngineHooks } from './engine-link';
-import { Enrolment } from '../enrolment';
-import { UsedNetworks } from '../used-networks';
-import { FailedStarts } from './failed-starts';
+import { PluginCore } from './plugin-core';
+import type { Action, Attached, AttachOrder, Call, JoinedSandbox } from './plugin-core';
 
 export interface DockerPluginOptions
   extends DockerPorts, Needs<'hostId' | 'bootId' | 'endpoints' | 'logger'>, EngineHooks {
+  readonly enrolment: Enrolment;
   /** Gets all containers on Skein's networks whenever they may have changed. The engine's call waits for it. */
   readonly onSandboxes?: (sandboxes: readonly JoinedSandbox[]) => Promise<void>;
   /** The engine may now add its own bridge to this sandbox. A rejection fails the start. */
   readonly beforeBridge?: (sandbox: string) => Promise<void>;
-  readonly onStop?: () => void;
-}
-
-interface ReachedCluster {
-  readonly enrolment: Enrolment;
-  readonly usedNetworks: UsedNetworks;
-  readonly share: ClusterSide['share'];
-  readonly engine: EngineLink | undefined;
 }
 
 /** Time limit of a call. The engine has no timeout for plugins of this kind, and holds a lock during the call. */
@@ -59,52 +40,46 @@ const engineFields = { engine: 'docker', waitMs: programWaitMs } as const;
 /** How many times a call is passed to the plugin core. */
 const maxRounds = 6;
 
-export class DockerPlugin implements RuntimePlugin {
+export class DockerPlugin implements Part, RuntimeAnswers {
   readonly #server: ReturnType<DockerPorts['createServer']>;
   readonly #plugin: PluginCore;
-  readonly #reached = Promise.withResolvers<ReachedCluster>();
-  #cluster: ReachedCluster | undefined;
-  /** The networks with discovery and their variables, as last seen. */
-  #discoveryOptions = '';
-  readonly #refused: RefusedStarts;
+  readonly #usedNetworks: UsedNetworks;
   readonly #standings: ContainerStandings;
-  readonly #failedStarts: FailedStarts | undefined;
+  /** Undefined if the engine's API is not used. */
+  readonly #link: EngineLink | undefined;
+  /** Resolves when the host has reached its cluster, and has made the detaches that had to wait. */
+  readonly #reached = Promise.withResolvers<void>();
+  #isConnected = false;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
 
   constructor(private readonly options: DockerPluginOptions) {
-    const { logger, connectToEngine, endpoints, time } = options;
+    const { hostId, bootId, endpoints, enrolment, noteFile, time, logger } = options;
     this.#plugin = new PluginCore(options.file.read(logger));
-    this.#plugin.pluginState.enterBoot(options.bootId);
-    const refused = new RefusedStarts({
-      ...options,
-      file: options.noteFile('docker-refusals'),
-      replicasFile: options.noteFile('docker-replicas'),
-    });
-    this.#refused = refused;
-    this.#standings = new ContainerStandings({
-      ...options,
-      file: options.noteFile('docker-standings'),
-    });
-    this.#failedStarts =
-      connectToEngine && new FailedStarts({ connectToEngine, endpoints, refused, time, logger });
+    this.#plugin.pluginState.enterBoot(bootId);
+    enrolment.isWanted = true;
+    const file = noteFile('docker-networks');
+    this.#usedNetworks = new UsedNetworks({ hostId, bootId, endpoints, enrolment, file });
+    const notes = noteFile('docker-standings');
+    this.#standings = new ContainerStandings({ hostId, endpoints, file: notes, time });
+    this.#link = this.#newLink();
     const handler = callHandler({
       time,
       newLimit: () => {
         // The first calls also wait for a share. The agent bounds that wait, and tells why it
         // fails.
-        const isReady = this.#cluster !== undefined && endpoints.side.isShareKnown();
+        const isReady = this.#isConnected && endpoints.side.isShareKnown();
         return endpoints.cluster.limitWhileAnswered(
           isReady ? callLimitMs : slowCallLimitMs,
           slowCallLimitMs,
         );
       },
-      onRefusal: () => this.#failedStarts?.expect(),
+      onRefusal: () => this.#link?.sync.refused(),
       onMissedCalls: () => {
-        this.#cluster?.engine?.orphans.expectMissedStops();
-        this.#failedStarts?.expect();
+        this.#engine?.leftovers.expectMissedStops();
+        this.#link?.sync.refused();
       },
       answer: (call, deadline) => this.#answer(call, deadline),
       logger,
@@ -112,101 +87,68 @@ export class DockerPlugin implements RuntimePlugin {
     this.#server = options.createServer(handler);
   }
 
-  get enrolmentMark(): string {
-    return this.#cluster?.enrolment.mark ?? '';
+  get down(): readonly DownContainer[] {
+    return this.#link?.sync.starts.down ?? [];
   }
 
-  start(): Promise<void> {
+  /** Starts to accept the engine's calls. */
+  listen(): Promise<void> {
     void this.#tellSandboxes();
     return this.#server.start();
   }
 
-  async connect(side: ClusterSide): Promise<void> {
-    const enrolment = new Enrolment({
-      ...this.options,
-      messenger: side.messenger,
-      joined: () => side.share().networks,
-      onChange: () => this.#cluster?.engine?.compare(),
-    });
-    const file = this.options.noteFile('docker-networks');
-    const usedNetworks = new UsedNetworks({ ...this.options, enrolment, file });
-    const engine = this.#linkTo(side, enrolment, usedNetworks);
-    this.#cluster = { enrolment, usedNetworks, share: side.share, engine };
-    // First, because the waiting calls may request the same addresses.
-    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
-    this.#reached.resolve(this.#cluster);
-    this.#cluster.engine?.start();
-    this.#failedStarts?.start();
+  event(event: AgentEvent): void {
+    if (event.kind !== 'connected') return this.#link?.event(event);
+    if (!this.#isConnected) void this.#connect();
   }
 
-  /** The engine's objects and the removals of containers are due. */
-  resume(): void {
-    this.#cluster?.engine?.compare();
+  shareChanged(changes: ShareChanges | null): void {
+    this.#link?.shareChanged(changes);
   }
 
-  /** Running containers are reported at once when a network turns discovery on or off, or names other variables. */
-  shareChanged(changes?: ShareChanges | null): void {
-    this.#cluster?.engine?.noteActivity();
-    this.#refused.shareChanged();
-    this.#standings.shareChanged(changes);
-    if (changes) return;
-    const listed = (this.#cluster?.share().networks ?? []).filter(({ discovery }) => discovery);
-    const options = listed.map(({ id, discoveryEnv }) => `${id} ${discoveryEnv}`).join();
-    if (options !== this.#discoveryOptions) this.#cluster?.engine?.compare();
-    this.#discoveryOptions = options;
-  }
-
-  get down(): readonly DownContainer[] | undefined {
-    return this.#failedStarts?.down;
-  }
-
-  get problems(): RuntimePlugin['problems'] {
-    return this.#cluster?.engine?.problems;
-  }
-
-  async withdraw(): Promise<void> {
-    if ((await this.#cluster?.engine?.withdraw()) !== true) return;
-    await this.options.endpoints.withdraw(({ engine }) => engine === 'docker');
-  }
-
-  sendAgain(): void {
-    this.#cluster?.engine?.describeAgain();
-  }
-
-  followEnrolment(): void {
-    this.#cluster?.enrolment.follow();
-  }
-
-  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    await (await this.#demandCluster()).engine?.awaitNetwork(networkId, limit);
+  problems(): Report[] {
+    return this.#link?.problems() ?? [];
   }
 
   async stop(): Promise<void> {
-    this.options.onStop?.();
-    await Promise.all([this.#cluster?.engine?.stop(), this.#failedStarts?.stop()]);
+    await this.#link?.stop();
     await this.#server.stop();
     this.options.file.close();
   }
 
-  #linkTo(
-    { describe, share, isShareKnown, committed }: ClusterSide,
-    enrolment: Enrolment,
-    usedNetworks: UsedNetworks,
-  ) {
+  /** Docker is about to stop. Resolves when no new connection goes to the containers that end. */
+  async withdraw(): Promise<void> {
+    if ((await this.#engine?.withdraw()) !== true) return;
+    await this.options.endpoints.withdraw(({ engine }) => engine === 'docker');
+  }
+
+  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
+    await (await this.#demandCluster())?.networkSync.awaitNetwork(networkId, limit);
+  }
+
+  /** The engine is asked only once the host has reached its cluster. */
+  get #engine(): EngineLink | undefined {
+    return this.#isConnected ? this.#link : undefined;
+  }
+
+  async #connect(): Promise<void> {
+    this.#isConnected = true;
+    // First, because the waiting calls may request the same addresses.
+    await Promise.all(this.#plugin.postponed().map(({ id, network }) => this.#detach(id, network)));
+    this.#reached.resolve();
+    this.#link?.sync.connect();
+  }
+
+  #newLink(): EngineLink | undefined {
     const { connectToEngine } = this.options;
     if (connectToEngine === undefined) return undefined;
     return new EngineLink({
       ...this.options,
       connectToEngine,
-      describe,
-      enrolment,
-      committed,
       pluginState: this.#plugin.pluginState,
-      usedNetworks,
+      usedNetworks: this.#usedNetworks,
       standings: this.#standings,
-      share: () => (isShareKnown() ? share() : undefined),
       isAttaching: (id) => this.#attaching.has(id),
-      onContainers: () => this.#failedStarts?.refresh(),
       release: (id, network) => this.#detach(id, network),
       save: () => {
         void this.#tellSandboxes();
@@ -228,16 +170,17 @@ export class DockerPlugin implements RuntimePlugin {
   }
 
   /** Does not wait during an outage, since a starting engine answers no request until each of its containers has had an answer. */
-  async #demandCluster(): Promise<ReachedCluster> {
+  async #demandCluster(): Promise<EngineLink | undefined> {
     await this.options.endpoints.cluster.demandConnected();
-    return this.#reached.promise;
+    await this.#reached.promise;
+    return this.#link;
   }
 
   /** Rejects with the error text for the engine, which begins with the error code. */
   async #answer(call: Call, deadline: TimeLimit): Promise<object> {
-    this.#cluster?.engine?.noteActivity();
+    this.#link?.sync.noteActivity();
     try {
-      if (call.method === 'NetworkDriver.Join') await this.#cluster?.engine?.chooseRoute(call.body);
+      if (call.method === 'NetworkDriver.Join') await this.#engine?.chooseRoute(call.body);
       const body = await this.#execute(call, deadline);
       let bridged: string | undefined;
       if (call.method === 'NetworkDriver.Join') {
@@ -258,7 +201,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async #execute(call: Call, deadline: TimeLimit): Promise<object> {
     if (call.method === 'IpamDriver.RequestAddress')
-      await (await this.#demandCluster()).engine?.orphans.recover();
+      await (await this.#demandCluster())?.leftovers.recover();
     // The agent must follow the engine's events before Compose creates containers on a placeholder.
     if (call.method === 'NetworkDriver.CreateNetwork') await this.#demandCluster();
     let isFresh = false;
@@ -288,7 +231,7 @@ export class DockerPlugin implements RuntimePlugin {
     // Without candidates, the engine is booting, and would not answer.
     if (!endpoints.mayDisplace(id) || containers === undefined || endpoints.cluster.hasManager)
       return;
-    const engine = this.#cluster?.engine;
+    const engine = this.#engine;
     const names = await engine?.promptApi
       .containerNamesOn(joining.NetworkID)
       .catch(() => undefined);
@@ -304,7 +247,7 @@ export class DockerPlugin implements RuntimePlugin {
 
   async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
     const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
-    const engine = this.#cluster?.engine;
+    const engine = this.#engine;
     if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
     const endpoint = { id: hold.id, networkId: hold.network };
     const place = { endpointId: hold.id, networkId: hold.network };
@@ -316,12 +259,12 @@ export class DockerPlugin implements RuntimePlugin {
   async #prepareBridge(joining: JoiningEndpoint): Promise<string | undefined> {
     const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
     if (hold?.sandbox === undefined || hold.needsNoBridge) return undefined;
-    await this.#cluster?.engine?.prepareBridge(joining, hold.sandbox);
+    await this.#engine?.prepareBridge(joining, hold.sandbox);
     return hold.sandbox;
   }
 
   #find(reference: string): KnownNetwork | undefined {
-    return this.#cluster?.enrolment.find(reference);
+    return this.#isConnected ? this.options.enrolment.find(reference) : undefined;
   }
 
   /** Returns the body of the reply, or null if the call must be passed to the plugin core again. */
@@ -341,11 +284,12 @@ export class DockerPlugin implements RuntimePlugin {
         await Promise.all([this.#tellSandboxes(), this.#plug(action.id, deadline)]);
         return null;
       case 'declare':
-        await (await this.#demandCluster()).usedNetworks.declare(action.network, deadline);
+        await this.#demandCluster();
+        await this.#usedNetworks.declare(action.network, deadline);
         return null;
       case 'declareFor': {
-        const { engine } = await this.#demandCluster();
-        await engine?.objects.demandDeclared(action.placeholder, deadline);
+        const engine = await this.#demandCluster();
+        await engine?.networks.demandDeclared(action.placeholder, deadline);
         return null;
       }
       case 'bindPool':
@@ -361,8 +305,9 @@ export class DockerPlugin implements RuntimePlugin {
 
   /** Returns false if the first share has come instead. It may have the network too (P12). */
   async #refreshNetworks(deadline: TimeLimit): Promise<boolean> {
-    const wasConnected = this.#cluster !== undefined;
-    const { enrolment } = await this.#demandCluster();
+    const { enrolment } = this.options;
+    const wasConnected = this.#isConnected;
+    await this.#demandCluster();
     if (!wasConnected) return false;
     const { cluster, side } = this.options.endpoints;
     const hadShare = side.isShareKnown();
@@ -400,7 +345,7 @@ export class DockerPlugin implements RuntimePlugin {
     deadline: TimeLimit,
   ): Promise<Attached> {
     const { endpoints } = this.options;
-    const { engine } = await this.#demandCluster();
+    const engine = await this.#demandCluster();
     if (instead !== undefined)
       await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
     if (name !== undefined) await this.#endAbandonedStart(network, name);
@@ -451,17 +396,17 @@ export class DockerPlugin implements RuntimePlugin {
     this.#plugin.plugged(id);
   }
 
-  /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for orphans. */
+  /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for leftovers. */
   async #detach(id: string, network: string): Promise<void> {
     this.#askers.delete(id);
-    if (this.#cluster === undefined) return this.#plugin.postpone(id);
+    if (!this.#isConnected) return this.#plugin.postpone(id);
     await this.options.endpoints.tryDetach(id, network);
     this.#plugin.detached(id);
   }
 
   async #bindPool(poolId: string, deadline: TimeLimit): Promise<void> {
-    const { engine } = await this.#demandCluster();
-    if (engine !== undefined) return engine.objects.declared.bindPool(poolId, deadline);
+    const engine = await this.#demandCluster();
+    if (engine !== undefined) return engine.networks.declared.bindPool(poolId, deadline);
     const message =
       "The agent does not use Docker's socket, so it needs the network's name: use --ipam-opt net=NAME";
     throw new SkeinError('network_not_found', message);

@@ -1,7 +1,7 @@
 // The Docker plugin's ports to its machine. The simulation fills them with models.
 
 import type { Time } from '@skein/basics';
-import type { routesField } from '../default-routes';
+import type { Sandboxes } from '../containers/sandboxes';
 import type { NoteFile } from '../note-file';
 import type { EngineConnection } from './engine-api';
 import type { PluginStateFile } from './plugin-state-file';
@@ -21,10 +21,7 @@ export interface DockerPorts {
   readonly connectToEngine: ConnectToEngine | undefined;
   readonly file: Pick<PluginStateFile, 'read' | 'write' | 'close'>;
   readonly noteFile: (name: string) => NoteFile;
-  readonly sandboxes: {
-    readonly isNamespace: (path: string) => boolean;
-    readonly routesField: typeof routesField;
-  };
+  readonly sandboxes: Sandboxes;
   /** The id must be valid in keys and subjects. */
   readonly newEndpointId: () => string;
   readonly time: Time;

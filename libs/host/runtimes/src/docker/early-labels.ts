@@ -4,10 +4,11 @@
 
 import type { Description } from '@skein/agent';
 import { nameInNetwork, projectLabel, projectOf } from '@skein/share';
+import { endpointNames } from '../containers/container-names';
 import { keepsData } from '../projects/kept-data';
-import type { Standing, ContainerStandings } from '../projects/container-standings';
+import type { Standing, Standings } from '../projects/container-standings';
 import type { ContainerSummary, EngineApi } from './engine-api';
-import { driverName, endpointNames, type EngineNetwork, type Hold } from './plugin-core';
+import { driverName, type EngineNetwork, type Hold } from './plugin-core';
 
 export interface JoiningEndpoint {
   readonly NetworkID: string;
@@ -22,7 +23,7 @@ type Lists = Pick<EngineApi, 'containerNamesOn' | 'listed'>;
 export async function joiningContainer(
   api: Lists & Pick<EngineApi, 'writtenLabelsOf'>,
   endpoint: JoiningEndpoint,
-  standings: ContainerStandings,
+  standings: Standings,
   place: Pick<Standing, 'endpointId' | 'networkId'>,
 ): Promise<Partial<Description>> {
   const { name, container } = await findJoining(api, endpoint);

@@ -4,9 +4,10 @@
 import { tryOr } from '@skein/basics';
 import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
-import { ImageLabels } from '../image-labels';
+import type { Labels } from '../containers/container';
+import { ImageLabels } from '../containers/image-labels';
 import { mountsSchema } from '../projects/kept-data';
-import type { PublishedPort } from '../services/published-ports';
+import { inspectedPortsSchema } from '../containers/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
 const textMap = z
@@ -154,29 +155,15 @@ const containerSummarySchema = z.object({
 export type ContainerSummary = z.output<typeof containerSummarySchema>;
 const summariesSchema = z.array(containerSummarySchema);
 
+/** The other names are those of links, such as `/web/db`. */
+export function nameOf({ Names: names }: ContainerSummary): string {
+  return names?.find((name) => name.lastIndexOf('/') === 0)?.slice(1) ?? '';
+}
+
 /** The engine's ids of the container's endpoints. */
 export function engineIdsOf(container: Pick<ContainerSummary, 'NetworkSettings'>): string[] {
   return (container.NetworkSettings?.Networks ?? []).map(({ EndpointID }) => EndpointID);
 }
-
-/** The host's ports by those of the container, such as `80/tcp`. */
-const portsSchema = z
-  .record(
-    z.string(),
-    z.array(z.object({ HostIp: z.string().optional(), HostPort: z.string() })).nullable(),
-  )
-  .nullish()
-  .transform((given): PublishedPort[] =>
-    Object.entries(given ?? {}).flatMap(([inside, bindings]) => {
-      const [port, protocol = 'tcp'] = inside.split('/');
-      return (bindings ?? []).map(({ HostIp, HostPort }) => ({
-        hostAddress: HostIp,
-        hostPort: Number(HostPort),
-        containerPort: Number(port),
-        protocol,
-      }));
-    }),
-  );
 
 const containerSchema = z.object({
   Id: z.string(),
@@ -185,6 +172,9 @@ const containerSchema = z.object({
   /** The id of its image. */
   Image: z.string().optional(),
   State: z.object({
+    Status: z.string().default(''),
+    /** Why the last start has failed. Empty if it has not. */
+    Error: z.string().default(''),
     Running: z.boolean(),
     Paused: z.boolean().default(false),
     Pid: z.int().default(0),
@@ -206,25 +196,10 @@ const containerSchema = z.object({
   NetworkSettings: z.object({
     SandboxKey: z.string().default(''),
     Networks: attachmentsSchema,
-    Ports: portsSchema,
+    Ports: inspectedPortsSchema,
   }),
 });
-export type Container = z.output<typeof containerSchema>;
-
-const lastStartSchema = z
-  .object({
-    Name: z.string(),
-    State: z.object({ Status: z.string(), Error: z.string().default('') }),
-    HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }).nullish() }),
-  })
-  .transform(({ Name, State, HostConfig }) => ({
-    name: Name.replace(/^\//, ''),
-    status: State.Status,
-    /** Why the last start has failed. Empty if it has not. */
-    error: State.Error,
-    restartPolicy: HostConfig.RestartPolicy?.Name ?? '',
-  }));
-export type LastStart = z.output<typeof lastStartSchema>;
+export type Inspection = z.output<typeof containerSchema>;
 
 /** What a user can ask for when a container is connected to a network. */
 const connectionSchema = z
@@ -327,20 +302,20 @@ export class EngineApi {
   }
 
   /** Null if it does not exist. */
-  async container(id: string): Promise<Container | null> {
+  async container(id: string): Promise<Inspection | null> {
     const container = await this.#inspect(`containers/${encodeURIComponent(id)}`, containerSchema);
     if (container === null) return null;
-    container.Config.Labels = await this.#images.written(container.Config.Labels, container.Image);
-    return container;
+    const labels = await this.#images.written(container.Config.Labels, container.Image);
+    return { ...container, Config: { ...container.Config, Labels: labels } };
   }
 
-  writtenLabelsOf({ Labels, ImageID }: ContainerSummary): Promise<Record<string, string>> {
+  writtenLabelsOf({ Labels, ImageID }: ContainerSummary): Promise<Labels> {
     return this.#images.written(Labels, ImageID);
   }
 
-  /** Null if the container does not exist. */
-  lastStart(id: string): Promise<LastStart | null> {
-    return this.#inspect(`containers/${id}`, lastStartSchema);
+  /** Resolves when the engine does not hold the container's lock, as it does during a start. */
+  async untilUnlocked(id: string): Promise<void> {
+    await this.#inspect(`containers/${id}`, z.unknown());
   }
 
   async startContainer(id: string): Promise<void> {

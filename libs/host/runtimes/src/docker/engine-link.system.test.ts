@@ -6,13 +6,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
-import type { Share, ShareEndpoint } from '@skein/contracts';
+import type { ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
+import { GivenHost } from '../../test/given-host';
 import { noStandings } from '../../test/no-standings';
 import { EngineLink } from './engine-link';
 import { EngineSocket } from './engine-socket';
-import type { Enrolment } from '../enrolment';
+import { UsedNetworks } from '../containers/networks/used-networks';
+import type { Enrolment } from '../containers/networks/enrolment';
 import { PluginState } from './plugin-core';
 
 let folder: string;
@@ -21,7 +23,7 @@ let link: EngineLink;
 let version: string;
 /** How often the engine's state was read. */
 let comparisons = 0;
-let asked: Record<string, unknown>[];
+let asked: object[];
 /** The container's endpoint in the host's share. */
 let stored: Partial<ShareEndpoint> | undefined;
 /** What the engine reports of the container in addition. */
@@ -43,7 +45,7 @@ const mac = '02:00:00:00:00:01';
 const container = () => ({
   Id: 'c1',
   Name: '/My_db',
-  State: { Running: true, Pid: 0, StartedAt: startedAt, ...inspected.State },
+  State: { Running: state !== 'exited', Pid: 0, StartedAt: startedAt, ...inspected.State },
   Config: { Labels: labels, ...inspected.Config },
   NetworkSettings: {
     Networks: Object.fromEntries(
@@ -66,7 +68,7 @@ let onInspection: (() => void) | undefined;
 beforeEach(async () => {
   onInspection = undefined;
   folder = mkdtempSync(join(tmpdir(), 'skein-engine-'));
-  [asked, released, state, labels] = [[], [], 'running', {}];
+  [released, state, labels] = [[], 'running', {}];
   [stored, inspected, events] = [undefined, {}, undefined];
   [version, networks, members] = ['28.5.2', ['vault'], []];
   engine = createServer((request, response) => {
@@ -116,28 +118,39 @@ beforeEach(async () => {
     });
   }
   const committed = [
-    { id: 'own-vault', networkId: 'vault', host: 'h1', engine: 'docker', mac, addresses: [] },
+    {
+      id: 'own-vault',
+      networkId: 'vault',
+      host: 'h1',
+      engine: 'docker',
+      mac,
+      addresses: [],
+      name: 'ep-1',
+      aliases: [],
+    },
   ];
   const find = (id: string) => (id === '' ? undefined : { id, internal: id === 'vault' });
+  const enrolment = { networks: null, find, onChange: () => undefined } as unknown as Enrolment;
+  const host = new GivenHost();
+  const { endpoints } = host;
+  host.endpointsInShare = committed as Partial<ShareEndpoint>[];
+  asked = host.described;
+  Object.assign(endpoints.side, {
+    committed: (id: string) => (id === 'own-vault' ? (stored ?? committed[0]) : undefined),
+  });
+  const file = { read: () => undefined, write: () => undefined };
   link = new EngineLink({
     hostId: 'h1',
     connectToEngine: (connections) => new EngineSocket(socket, connections),
-    sandboxes: { isNamespace: () => false, routesField: async () => ({}) },
+    sandboxes: { isNamespace: () => false, areShared: () => true, routesField: async () => ({}) },
     pluginState,
     mustSave: () => undefined,
     logger: silentLogger,
-    endpoints: {
-      name: () => undefined,
-      stopped: [],
-      giveBack: async () => undefined,
-      containerOf: () => undefined,
-    },
+    endpoints,
+    enrolment,
     standings: noStandings(),
-    usedNetworks: { report: async () => undefined, reportAgain: () => undefined } as never,
-    describe: async (body) => (asked.push(body), []),
-    enrolment: { networks: null, find } as unknown as Enrolment,
-    share: () => ({ endpoints: committed, networks: [] }) as unknown as Share,
-    committed: (id) => (id === 'own-vault' ? (stored as ShareEndpoint) : undefined),
+    noteFile: () => file,
+    usedNetworks: new UsedNetworks({ hostId: 'h1', bootId: 'b1', endpoints, enrolment, file }),
     release: async (id) => void released.push(id),
     isAttaching: () => false,
     time: systemTime,
@@ -154,23 +167,23 @@ afterEach(async () => {
 /** Resolves after a whole comparison with the engine. */
 async function compared(): Promise<void> {
   const before = comparisons;
-  link.compare();
+  link.sync.compare();
   while (comparisons < before + 2) {
     await turn();
-    link.compare();
+    link.sync.compare();
   }
 }
 
 it('sends all names by which the engine resolves a container', async () => {
   [version, networks] = ['28.5.2', ['vault']];
-  link.start();
+  link.sync.connect();
   while (asked.length === 0) await turn();
   expect(asked[0]).toMatchObject({ name: 'my_db', aliases: ['db', 'ledger'] });
 });
 
 it('sends a description again until the share has it', async () => {
   stored = { name: 'ep-1', aliases: [] };
-  link.start();
+  link.sync.connect();
   await compared();
   await compared();
   expect(asked.length).toBeGreaterThan(1);
@@ -189,7 +202,7 @@ it.each([
   ['paused', { Paused: true, Health: { Status: 'unhealthy' } }, {}],
 ])('reports a container as %s without an event: %j %j', async (readiness, State, given) => {
   [inspected, labels] = [{ State }, given];
-  link.start();
+  link.sync.connect();
   await compared();
   expect(asked.at(-1)).toMatchObject({ readiness });
 });
@@ -205,7 +218,7 @@ it.each([
   ['ready', 'a signal before its start', 15, 4_000, { StopTimeout: 9_000 }],
 ])('reports a container as %s after %s', async (readiness, _, signal, ageSeconds, Config) => {
   inspected = { Config };
-  link.start();
+  link.sync.connect();
   await compared();
   const Actor = { ID: 'c1', Attributes: { signal: String(signal) } };
   const timeNano = (Date.now() - ageSeconds * 1_000) * 1e6;
@@ -227,7 +240,7 @@ it.each([
 
 it('reports a paused container without inspecting it, which the engine may never answer', async () => {
   [state, stored] = ['paused', { sandbox: { netns: '/run/docker/netns/1' } }];
-  link.start();
+  link.sync.connect();
   await compared();
   expect(asked[0]).toEqual({
     host: 'h1',
@@ -239,7 +252,7 @@ it('reports a paused container without inspecting it, which the engine may never
 
 it('knows from the share that a container is stopping, after a restart of the agent', async () => {
   stored = { name: 'my_db', aliases: ['db', 'ledger'], unready: 'stopping' };
-  link.start();
+  link.sync.connect();
   await compared();
   expect(asked).toMatchObject([{ readiness: 'stopping' }]);
 });
@@ -247,7 +260,7 @@ it('knows from the share that a container is stopping, after a restart of the ag
 it('reports a container as stopped whose endpoint the engine has not released', async () => {
   members = ['My_db'];
   [state, stored] = ['exited', { sandbox: { netns: '/run/docker/netns/1' } }];
-  link.start();
+  link.sync.connect();
   await compared();
   expect(asked[0]).toMatchObject({ endpointId: 'own-vault', readiness: 'stopped' });
 });
@@ -255,7 +268,7 @@ it('reports a container as stopped whose endpoint the engine has not released', 
 it('restores an endpoint that a lost file had, but not one that the engine has just deleted', async () => {
   pluginState.holds.delete('own-vault');
   pluginState.bindings.set('vault', { network: 'vault', claims: false });
-  link.start();
+  link.sync.connect();
   await compared();
   expect(pluginState.holds.get('own-vault')?.engineId).toBe('e-vault');
   pluginState.holds.delete('own-vault');
@@ -265,10 +278,10 @@ it('restores an endpoint that a lost file had, but not one that the engine has j
 
 it('releases the endpoints of an ended task of Docker Swarm, but not those of a container that may start again', async () => {
   [state, members] = ['exited', ['My_db']];
-  await link.orphans.run();
+  await link.leftoverSearch.rounds.run();
   expect(released).toEqual([]);
   labels = { 'com.docker.swarm.task.id': 't1' };
-  link.start();
+  link.sync.connect();
   while (released.length === 0) await turn();
   expect(released).toContain('own-vault');
 });
@@ -280,7 +293,7 @@ it.each([
   ['releases an endpoint that neither a container nor its network has', [], ['own-vault']],
 ])('%s', async (_, listed, expected) => {
   [networks, state, members] = [[], 'created', listed];
-  await link.orphans.run().catch(() => undefined);
+  await link.leftoverSearch.rounds.run();
   expect(released).toEqual(expected);
 });
 
@@ -288,7 +301,7 @@ it('leaves the release of an address to a stop that still holds the lock', async
   [networks, state] = [[], 'exited'];
   pluginState.put({ ...pluginState.holds.get('own-vault')!, isPlugged: true });
   onInspection = () => pluginState.holds.delete('own-vault');
-  await link.orphans.run();
+  await link.leftoverSearch.rounds.run();
   expect(released).toEqual([]);
 });
 
@@ -299,6 +312,6 @@ it.each([
   [networks, state] = [[], 'created'];
   pluginState.put({ ...pluginState.holds.get('own-vault')!, isPlugged: false });
   if (goesOn) onInspection = () => (members = ['My_db']);
-  await link.orphans.run();
+  await link.leftoverSearch.rounds.run();
   expect(released).toEqual(expected);
 });

@@ -1,34 +1,35 @@
-// Synchronizes the host's Docker engine and the cluster, in addition to the engine's plugin calls: has its network objects
-// updated, has its containers reported to the registry, and releases endpoints without a container.
+// Everything that the agent does over the Docker engine's API, besides answering its plugin calls.
+// It joins Docker's adapters to the classes that serve all runtimes, and corrects the plugin's
+// state with each comparison.
 
-import type { HostEndpoints, TimeLimit } from '@skein/agent';
-import { elapsed, every, Rounds } from '@skein/basics';
-import { SkeinError, swarmDriver, withRetry } from '@skein/contracts';
+import type { AgentEvent, Part, ShareChanges } from '@skein/agent';
+import { swarmDriver } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
-import { EngineNotRunning } from '@skein/machine';
 import { report, type Report } from '@skein/problems';
+import { isAlive, skeinAttachments, type ListedContainer } from '../containers/container';
+import { LeftoverSearch } from '../containers/leftovers/leftover-search';
+import type { Enrolment } from '../containers/networks/enrolment';
+import { engineNameOf } from '../containers/networks/hidden-networks';
+import { NetworkSync } from '../containers/networks/network-sync';
+import type { UsedNetworks } from '../containers/networks/used-networks';
+import { RuntimeSync } from '../containers/runtime-sync';
+import { TaskErrors } from '../containers/task-errors';
+import type { Needs } from '../needs';
+import type { Standings } from '../projects/container-standings';
 import { createBridgeApart } from './bridge/bridge-subnet';
-import { ContainerReporter, type ContainerReporterOptions } from './container-reporter';
 import { DataRoots } from './data-roots';
-import type { ConnectToEngine } from './docker-ports';
-import { isRoutedElsewhere, joiningRanks } from './early-labels';
-import type { JoiningEndpoint } from './early-labels';
-import {
-  deviceOfBridge,
-  EngineApi,
-  engineIdsOf,
-  type Container,
-  type ContainerSummary,
-  type EngineEvent,
-} from './engine-api';
-import { EngineObjects, objectDrivers, type EngineObjectsOptions } from './engine-objects';
-import { OrphanSearch, type OrphanSearchOptions } from './orphan-search';
-import { driverName, isLateBound, namedNetwork, type EngineNetwork } from './plugin-core';
-import { namesOfListed } from './project-containers';
-import { withoutFuture } from './removed-containers';
+import type { DockerContainer } from './docker-container';
+import { DockerLeftovers } from './docker-leftovers';
+import { DockerNetworks, objectDrivers } from './docker-networks';
+import type { ConnectToEngine, DockerPorts } from './docker-ports';
+import { DockerRuntime } from './docker-runtime';
+import { isRoutedElsewhere, joiningRanks, type JoiningEndpoint } from './early-labels';
+import { deviceOfBridge, EngineApi, engineIdsOf } from './engine-api';
+import type { ContainerSummary, EngineEvent } from './engine-api';
+import { driverName, isLateBound, namedNetwork } from './plugin-core';
+import type { EngineNetwork, Hold, PluginState } from './plugin-core';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
-import { engineNameOf, hiddenNetworkProblems } from '../hidden-networks';
 
 export interface EngineHooks {
   /** Returns the prefixes that the host has routes to. */
@@ -41,149 +42,134 @@ export interface EngineHooks {
 export interface EngineLinkOptions
   extends
     EngineHooks,
-    Omit<EngineObjectsOptions, 'api' | 'attempt'>,
-    Omit<OrphanSearchOptions, 'api'>,
-    Omit<ContainerReporterOptions, 'api' | 'bridge' | 'onRunning' | 'onFault'> {
+    Needs<'hostId' | 'endpoints' | 'time' | 'logger'>,
+    Pick<DockerPorts, 'sandboxes' | 'noteFile'> {
   readonly connectToEngine: ConnectToEngine;
-  readonly endpoints: Pick<HostEndpoints, 'name' | 'stopped' | 'giveBack' | 'containerOf'>;
-  /** Called when a container has started or was removed. */
-  readonly onContainers?: () => void;
+  readonly enrolment: Enrolment;
+  readonly usedNetworks: UsedNetworks;
+  readonly standings: Standings;
+  readonly pluginState: PluginState;
+  /** Saves the plugin's state if it can, and passes it to the resolver. */
+  readonly save: () => void;
+  /** Saves the plugin's state, or throws. */
+  readonly mustSave: () => void;
+  readonly isAttaching: (endpointId: string) => boolean;
+  readonly release: (endpointId: string, network: string) => Promise<void>;
 }
 
-/** Interval of comparisons if the engine sends no events. */
-const compareEveryMs = 10_000;
-/** After this long without an event, a call, a change of the share or a fault, there is only one comparison in this time. */
-const calmMs = 60_000;
-/** A comparison inspects each container, so a calm host with many of them compares less often. */
-const calmMsPerContainer = 5_000;
-const longestCalmMs = 300_000;
-const reconnectMs = 1_000;
-/** The containers of a starting engine wait for their names. */
-const reconnectToStartingMs = 200;
-const awaitPauses = { from: 50, to: 1_000 };
-
-export class EngineLink {
-  readonly starting: StartingContainers;
-  readonly orphans: OrphanSearch;
-  readonly objects: EngineObjects;
+export class EngineLink implements Part {
   /** For requests that must not wait for others. */
   readonly promptApi: EngineApi;
+  readonly starting: StartingContainers;
+  readonly leftovers: DockerLeftovers;
+  readonly leftoverSearch: LeftoverSearch;
+  readonly networks: DockerNetworks;
+  readonly networkSync: NetworkSync;
+  readonly sync: RuntimeSync<DockerContainer>;
   readonly #api: EngineApi;
-  readonly #reporter: ContainerReporter;
-  readonly #comparisons: Rounds;
-  readonly #removals: Rounds;
-  /** These wait for the locks of containers, which must not delay the reports. */
-  readonly #searches: Rounds;
+  readonly #runtime: DockerRuntime;
+  readonly #errors: TaskErrors;
   readonly #dataRoots = new DataRoots();
-  readonly #stopped = new AbortController();
-  /** The last error of each task, to log it only once. */
-  readonly #faults = new Map<string, string>();
-  /** Checked once after each start of the agent or the engine. If the plugin is disabled later, an operator has done that. */
+  /** It is checked once after each start of the agent or the engine. Only an operator disables it later. */
   #isSwarmPluginChecked = false;
   /** The engine has answered since its stream of events last ended. */
   #isEngineUp = false;
-  #activeAtMs = 0;
-  #comparedAtMs = 0;
-  #cancelInterval: (() => void) | undefined;
-  /** The engine's endpoints from before this agent that the plugin's state has not had yet. Undefined until the first list. */
-  #unclaimed: Set<string> | undefined;
+  /** The engine's endpoints from before this agent that the plugin's state has not had yet. */
+  #unknownIds: Set<string> | undefined;
   #creatingBridge: Promise<void> | undefined;
   #bridge: EngineNetwork | undefined;
-  /** The names of the engine's networks that are not Skein's. */
-  #foreign: ReadonlySet<string> = new Set();
 
   constructor(private readonly options: EngineLinkOptions) {
-    this.#comparisons = new Rounds(() => this.#tryCompare(), options);
-    this.#api = new EngineApi(options.connectToEngine());
-    this.promptApi = new EngineApi(options.connectToEngine(null));
-    this.#removals = new Rounds(() => this.#releaseRemoved(), options);
-    this.orphans = new OrphanSearch({ ...options, api: this.promptApi });
-    this.#searches = new Rounds(() => this.#searchOrphans(), options);
-    const isEngineUp = (): boolean => this.#isEngineUp;
-    this.starting = new StartingContainers({ api: this.promptApi, isEngineUp });
-    const attempt = this.#attempt.bind(this);
-    this.objects = new EngineObjects({ ...options, api: this.promptApi, attempt });
-    this.#reporter = new ContainerReporter({
-      ...options,
+    const { hostId, endpoints, connectToEngine, sandboxes, noteFile, time, logger } = options;
+    const { enrolment, usedNetworks, standings, pluginState, save, mustSave } = options;
+    const { side: cluster } = endpoints;
+    const errors = (this.#errors = new TaskErrors('docker', logger));
+    this.#api = new EngineApi(connectToEngine());
+    const api = (this.promptApi = new EngineApi(connectToEngine(null)));
+    this.starting = new StartingContainers({ api, isEngineUp: () => this.#isEngineUp });
+
+    const runtime = (this.#runtime = new DockerRuntime({
       api: this.#api,
+      startApi: new EngineApi(connectToEngine()),
+      events: (signal) => this.#events(signal),
       bridge: () => this.#bridge,
-      onRunning: (container) => this.#noteRunning(container),
-      onFault: (thrown) => this.#fault('names', thrown),
+      cluster,
+      pluginState,
+      save,
+      sandboxes,
+      time,
+    }));
+    this.sync = new RuntimeSync({
+      runtime,
+      survey: () => this.#survey(),
+      describe: cluster.describe,
+      noteFile: (name) => noteFile(`docker-${name}`),
+      hostId,
+      endpoints,
+      standings,
+      sandboxes,
+      errors,
+      time,
+      logger,
     });
+
+    const leftovers = (this.leftovers = new DockerLeftovers({
+      api,
+      share: () => (cluster.isShareKnown() ? cluster.share() : undefined),
+      isCommitted: (id) => cluster.committed(id) !== undefined,
+      isAttaching: options.isAttaching,
+      release: options.release,
+      hostId,
+      pluginState,
+      save,
+      time,
+      logger,
+    }));
+    const attempt = (search: () => Promise<void>): Promise<void> =>
+      errors.attempt('endpoints', search).then(() => this.sync.releaseRemoved());
+    this.leftoverSearch = new LeftoverSearch({ find: () => leftovers.find(), attempt, time });
+
+    const networks = (this.networks = new DockerNetworks({
+      syncAgain: () => void this.networkSync.sync(),
+      api,
+      enrolment,
+      usedNetworks,
+      pluginState,
+      mustSave,
+      errors,
+      logger,
+    }));
+    const used = usedNetworks;
+    this.networkSync = new NetworkSync({ hostId, networks, enrolment, used, errors, time, logger });
+    enrolment.onChange(() => this.sync.compare());
   }
 
-  get problems(): Report[] {
-    const { hostId, enrolment } = this.options;
-    const place = { hostId, runtime: 'docker' } as const;
-    const hidden = hiddenNetworkProblems(enrolment.networks ?? [], this.#foreign, place);
-    const { isInSwarm, hasSwarmPlugin, folder } = this.objects.declared.engine ?? {};
+  event(event: AgentEvent): void {
+    this.networkSync.event(event);
+    this.sync.event(event);
+  }
+
+  shareChanged(changes: ShareChanges | null): void {
+    this.sync.shareChanged(changes);
+  }
+
+  problems(): Report[] {
+    const { isInSwarm, hasSwarmPlugin, folder } = this.networks.declared.engine ?? {};
     return [
-      ...hidden,
+      ...this.networkSync.problems(),
       ...(isInSwarm && !hasSwarmPlugin ? [report('runtime_not_connected.swarm', {})] : []),
       ...(folder?.startsWith('/var/snap/') ? [report('runtime_not_connected.snap', {})] : []),
-      ...this.#reporter.problems,
+      ...this.sync.problems(),
     ];
   }
 
-  start(): void {
-    void this.#follow();
-    this.noteActivity();
-    this.#cancelInterval = every(this.options.time, compareEveryMs, () => this.#compareIfDue());
-  }
-
-  /** To be called with each call of the engine, and each change of the share. */
-  noteActivity(): void {
-    this.#activeAtMs = this.options.time.monotonicMs();
-  }
-
-  #compareIfDue(): void {
-    if (this.#faults.size > 0) this.noteActivity();
-    const nowMs = this.options.time.monotonicMs();
-    const { holds } = this.options.pluginState;
-    const pauseMs = Math.min(longestCalmMs, Math.max(calmMs, holds.size * calmMsPerContainer));
-    const isCalm = nowMs - this.#activeAtMs > calmMs && nowMs - this.#comparedAtMs < pauseMs;
-    if (!isCalm && !this.#comparisons.isRunning) this.compare();
-  }
-
   async stop(): Promise<void> {
-    this.#cancelInterval?.();
-    const compared = this.#comparisons.stop();
-    void this.#removals.stop();
-    void this.#searches.stop();
-    this.#reporter.stop();
-    this.#stopped.abort();
-    await this.objects.stop();
-    await Promise.all([this.#api.close(), this.promptApi.close()]);
-    await compared;
-  }
-
-  /** Starts a comparison, or another one after the one that is running. */
-  compare(): void {
-    void this.#comparisons.run();
-  }
-
-  /** Resolves when the engine has the network's objects, or if it does not run: it gets them after its start. */
-  async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
-    const { enrolment, time } = this.options;
-    const attempt = async (): Promise<void> => {
-      const engine = await this.promptApi.infoIfRunning();
-      if (engine === null) return;
-      const find = () => enrolment.networks?.find(({ id }) => id === networkId);
-      if (find() === undefined) await enrolment.refresh();
-      const network = find();
-      if (network === undefined)
-        throw new SkeinError('unavailable', 'its agent does not know the network yet');
-      const missing = await this.objects.missingFor(network, engine);
-      if (missing === undefined) return;
-      const fault = this.#faults.get(`object ${missing}`) ?? 'it is not created yet';
-      throw new SkeinError('unavailable', `Docker lacks the network ${missing}: ${fault}`);
-    };
-    await withRetry(attempt, {
-      mayRepeat: () => !this.#stopped.signal.aborted,
-      pause: (ms) => elapsed(time, ms),
-      pauses: awaitPauses,
-      remainingMs: () => limit.remainingMs(),
-    });
+    const stopped = this.sync.stop();
+    void this.leftoverSearch.rounds.stop();
+    this.networkSync.stop();
+    await this.networks.stop();
+    await this.promptApi.close();
+    await stopped;
   }
 
   /**
@@ -214,16 +200,16 @@ export class EngineLink {
    */
   async prepareBridge(joining: JoiningEndpoint, sandbox: string): Promise<void> {
     if (!this.#isEngineUp) return;
-    await this.#attempt('bridge', () =>
+    await this.#errors.attempt('bridge', () =>
       Promise.all([this.#createBridge(), this.#noteRanks(joining, sandbox)]),
     );
   }
 
   #createBridge(): Promise<void> {
-    const { enrolment, share, hostRoutes = async () => null } = this.options;
-    const networks = [...(enrolment.networks ?? []), ...(share()?.networks ?? [])];
+    const { enrolment, endpoints, hostRoutes = async () => null } = this.options;
+    const networks = [...(enrolment.networks ?? []), ...endpoints.side.share().networks];
     const subnets = networks.flatMap((network) => network.subnets.map(({ cidr }) => cidr));
-    const pools = this.objects.declared.engine?.pools ?? [];
+    const pools = this.networks.declared.engine?.pools ?? [];
     // Engines before 25 create two networks with one name if two requests overlap.
     this.#creatingBridge ??= this.#listNetworks(this.promptApi)
       .then((all) => createBridgeApart(this.promptApi, all, pools, subnets, hostRoutes))
@@ -236,8 +222,6 @@ export class EngineLink {
    */
   async #listNetworks(api: EngineApi): Promise<EngineNetwork[]> {
     const networks = await api.networks();
-    const foreign = networks.filter(({ driver }) => !objectDrivers.includes(driver));
-    this.#foreign = new Set(foreign.map(({ name }) => name));
     this.#bridge = networks.find(({ name }) => name === dockerBridge);
     this.options.onBridgeDevice?.(this.#bridge ? deviceOfBridge(this.#bridge) : dockerBridge);
     return networks;
@@ -251,70 +235,51 @@ export class EngineLink {
       return;
     for (const [objectId, gatewayRank] of await joiningRanks(this.promptApi, joining)) {
       const network = pluginState.bindings.get(objectId)?.network;
-      const hold = pluginState.inSandbox(sandbox).find((each) => each.network === network);
+      const hold = pluginState
+        .inSandbox(sandbox)
+        .find((joinedHold) => joinedHold.network === network);
       if (hold !== undefined) pluginState.put({ ...hold, gatewayRank });
     }
   }
 
-  /** An engine that stops sends no events for the signals to its containers. Returns false if they will go on running. */
+  /** Reports all containers as stopping. Returns false if they will outlive the engine. */
   async withdraw(): Promise<boolean> {
     const engine = await this.promptApi.infoIfRunning();
     if (engine === null || engine.hasLiveRestore === true) return false;
-    await this.#reporter.reportStopping(await this.promptApi.containers());
+    const attached = this.#runtime
+      .valuesOf(await this.promptApi.containers())
+      .filter((container) => isAlive(container) && skeinAttachments(container).length > 0);
+    for (const { id } of attached) this.#runtime.expectStop(id);
+    const reportOne = ({ id }: ListedContainer): Promise<void> =>
+      this.#errors.attempt('names', () => this.sync.reporter.report(id));
+    await Promise.all(attached.map(reportOne));
     return true;
   }
 
-  /** Sends the names of all containers again. */
-  describeAgain(): void {
-    this.#reporter.forgetSent();
-    this.options.usedNetworks.reportAgain();
-    this.compare();
-  }
-
-  async #tryCompare(): Promise<void> {
-    this.#comparedAtMs = this.options.time.monotonicMs();
-    await this.#attempt('compare', () => this.#compareOnce());
-  }
-
-  async #follow(): Promise<void> {
-    const { signal } = this.#stopped;
-    while (!signal.aborted) {
-      let pauseMs = reconnectMs;
-      try {
-        const events = this.#api.events(signal);
-        this.#isSwarmPluginChecked = false;
-        this.compare();
-        for await (const event of events) this.#handle(event);
-      } catch (thrown) {
-        this.#fault('events', thrown);
-        if (thrown instanceof EngineNotRunning && thrown.isStarting)
-          pauseMs = reconnectToStartingMs;
+  /** Handles the events about plugins and network objects, and returns the others. */
+  async *#events(signal: AbortSignal): AsyncGenerator<EngineEvent> {
+    this.#isSwarmPluginChecked = false;
+    try {
+      for await (const event of this.#api.events(signal)) {
+        if (this.networks.handle(event)) continue;
+        if (this.#concernsObjects(event)) this.sync.compare();
+        else yield event;
       }
+    } finally {
       this.#isEngineUp = false;
-      if (!signal.aborted) await elapsed(this.options.time, pauseMs);
     }
   }
 
-  #handle(event: EngineEvent): void {
-    const { Type: type, Action: action } = event;
-    const attributes = event.Actor.Attributes;
-    this.noteActivity();
-    if (type === 'container' && ['start', 'destroy'].includes(action))
-      this.options.onContainers?.();
-    if (type === 'container' && ['create', 'destroy'].includes(action))
-      this.#reporter.projectChanged(attributes);
-    if (this.objects.handle(event)) return;
-    if (type === 'plugin') {
-      if (attributes['name'] === swarmDriver) this.compare();
-    } else if (type === 'network' && (action === 'create' || action === 'destroy')) {
-      const names = this.options.enrolment.networks?.map(engineNameOf) ?? [];
-      if (attributes['type'] === driverName || names.includes(attributes['name'] ?? ''))
-        this.compare();
-    } else if (action === 'destroy' || action === 'disconnect') this.#removals.wake();
-    else this.#reporter.handle(event);
+  #concernsObjects({ Type: type, Action: action, Actor: actor }: EngineEvent): boolean {
+    const { name = '', type: driver } = actor.Attributes;
+    if (type === 'plugin') return name === swarmDriver;
+    if (type !== 'network' || (action !== 'create' && action !== 'destroy')) return false;
+    const names = this.options.enrolment.networks?.map(engineNameOf) ?? [];
+    return driver === driverName || names.includes(name);
   }
 
-  async #compareOnce(): Promise<void> {
+  /** Corrects the plugin's state from the engine's lists, and returns the containers. */
+  async #survey(): Promise<ListedContainer[]> {
     const { pluginState, enrolment, save } = this.options;
     if (!this.#isSwarmPluginChecked) await this.#checkSwarmPlugin();
     const engine = await this.#api.info();
@@ -324,6 +289,27 @@ export class EngineLink {
     const all = await this.#listNetworks(this.#api);
     const networks = all.filter(({ driver }) => objectDrivers.includes(driver));
     const containers = await this.#api.containers();
+    this.#bindNamed(networks);
+    this.#dataRoots.prune(pluginState.bindings, before, networks, enrolment.networks);
+    this.#adopt(containers);
+    save();
+    this.networks.declared.engine = engine;
+    void this.networkSync.sync();
+    if (this.leftovers.isDue(containers)) this.#searchLeftovers();
+    else this.#errors.succeeded('endpoints');
+    void this.#errors.attempt('stopped containers', () => this.#reportStopped(containers));
+    return this.#runtime.valuesOf(containers);
+  }
+
+  /** A search waits for the locks of containers, which must not delay the reports. */
+  #searchLeftovers(): void {
+    this.sync.noteActivity();
+    void this.leftoverSearch.rounds.run();
+  }
+
+  /** Binds the objects whose options or labels name their network. */
+  #bindNamed(networks: readonly EngineNetwork[]): void {
+    const { pluginState, enrolment } = this.options;
     for (const object of networks) {
       const network = enrolment.find(namedNetwork(object) ?? '');
       if (network === undefined || object.configOnly) continue;
@@ -337,38 +323,39 @@ export class EngineLink {
         isNewlyInternal ? { ...binding, isInternal: true } : binding,
       );
     }
-    this.#dataRoots.prune(pluginState.bindings, before, networks, enrolment.networks);
-    this.#adopt(containers);
-    save();
-    void this.objects.sync(engine);
-    if (this.orphans.isDue(containers)) void this.#searches.run();
-    else this.#faults.delete('endpoints');
-    await this.#reporter.reportAll(containers);
-    void this.#removals.run();
   }
 
-  async #releaseRemoved(): Promise<void> {
-    const { endpoints, pluginState } = this.options;
-    // First, so that the list is newer than each stop.
-    const { stopped } = endpoints;
-    if (!stopped.some(({ engine }) => engine === 'docker')) return;
-    try {
-      const containers = await this.#api.containers();
-      this.options.standings.keepOnly(containers.map(namesOfListed));
-      const unneeded = withoutFuture(stopped, containers, pluginState);
-      await Promise.all(unneeded.map(({ id }) => endpoints.giveBack(id)));
-    } catch (thrown) {
-      this.#fault('removed containers', thrown);
-    }
+  /**
+   * An engine that was killed has not released the endpoints of its containers. They stay while its
+   * networks list them.
+   */
+  async #reportStopped(containers: readonly ContainerSummary[]): Promise<void> {
+    const { pluginState, endpoints } = this.options;
+    const withoutContainer = (
+      holds: readonly Hold[],
+      listed: readonly ContainerSummary[],
+    ): Hold[] => {
+      const running = listed.filter(({ State }) => State === 'running' || State === 'paused');
+      const used = new Set(running.flatMap(engineIdsOf));
+      return holds.filter(({ engineId }) => engineId !== undefined && !used.has(engineId));
+    };
+    const described = [...pluginState.holds.values()].filter(({ id }) => {
+      const endpoint = endpoints.side.committed(id);
+      return endpoint?.sandbox !== undefined && endpoint.unready !== 'stopped';
+    });
+    const suspects = withoutContainer(described, containers);
+    if (suspects.length === 0) return;
+    // A container may have started since the first list.
+    const stopped = withoutContainer(suspects, await this.#api.containers());
+    const ofRegistry = stopped.map(({ id, network }) => ({ id, networkId: network }));
+    await this.sync.reporter.reportUnready(ofRegistry, 'stopped');
   }
 
   async #checkSwarmPlugin(): Promise<void> {
-    try {
+    await this.#errors.attempt('plugin for Swarm mode', async () => {
       await restoreSwarmPlugin(this.#api, this.options.logger);
       this.#isSwarmPluginChecked = true;
-    } catch (thrown) {
-      this.#fault('plugin for Swarm mode', thrown);
-    }
+    });
   }
 
   /**
@@ -376,58 +363,25 @@ export class EngineLink {
    * endpoints that the engine has just deleted. Restoring one of those would keep its addresses from being released.
    */
   #adopt(containers: readonly ContainerSummary[]): void {
-    const { pluginState, share, hostId } = this.options;
-    const own = (share()?.endpoints ?? []).filter((each) => each.host === hostId && each.engine);
-    const unclaimed = (this.#unclaimed ??= new Set(containers.flatMap(engineIdsOf)));
-    for (const id of unclaimed) if (id === '' || pluginState.byEngineId(id)) unclaimed.delete(id);
+    const { pluginState, endpoints, hostId } = this.options;
+    const own = endpoints.side
+      .share()
+      .endpoints.filter(({ host, engine }) => host === hostId && engine);
+    const unknownIds = (this.#unknownIds ??= new Set(containers.flatMap(engineIdsOf)));
+    for (const id of unknownIds) if (id === '' || pluginState.byEngineId(id)) unknownIds.delete(id);
     for (const { NetworkSettings: settings } of containers) {
       for (const { NetworkID, EndpointID: engineId, MacAddress: mac } of settings?.Networks ?? []) {
         const binding = pluginState.bindings.get(NetworkID);
-        if (binding === undefined || !unclaimed.has(engineId)) continue;
-        const found = own.find((each) => each.mac === mac && each.networkId === binding.network);
+        if (binding === undefined || !unknownIds.has(engineId)) continue;
+        const found = own.find(
+          (endpoint) => endpoint.mac === mac && endpoint.networkId === binding.network,
+        );
         if (found === undefined) continue;
         const { id, networkId: network, addresses } = found;
         const flags = { isClaimed: binding.claims, isReleased: false, isPlugged: true };
         pluginState.put({ id, network, mac, addresses, engineId, ...flags });
-        unclaimed.delete(engineId);
+        unknownIds.delete(engineId);
       }
     }
-  }
-
-  async #searchOrphans(): Promise<void> {
-    this.noteActivity();
-    await this.orphans.run().catch((thrown: unknown) => this.#fault('endpoints', thrown));
-    void this.#removals.run();
-  }
-
-  #noteRunning({ NetworkSettings: settings }: Container): void {
-    const { SandboxKey: sandbox, Networks: attachments } = settings;
-    for (const { EndpointID: engineId } of attachments) {
-      const hold = this.options.pluginState.byEngineId(engineId);
-      // Adopted endpoints lack their sandbox, which the resolver needs.
-      if (hold === undefined || hold.sandbox !== undefined) continue;
-      this.options.pluginState.put({ ...hold, sandbox });
-      this.options.save();
-    }
-  }
-
-  #attempt(about: string, task: () => Promise<unknown>): Promise<void> {
-    return task().then(
-      () => void this.#faults.delete(about),
-      (thrown: unknown) => this.#fault(about, thrown),
-    );
-  }
-
-  #fault(about: string, thrown: unknown): void {
-    if (this.#stopped.signal.aborted) return;
-    const fault = thrown instanceof Error ? thrown.message : String(thrown);
-    // A host need not run Docker, and an object is replaced only when its containers have left it.
-    const isAbsent =
-      thrown instanceof EngineNotRunning || /connect E(NOENT|CONNREFUSED)/.test(fault);
-    const isExpected = isAbsent || fault.includes('active endpoints');
-    if (!isExpected) this.options.logger.failed('synchronize with Docker', { fault }, 'debug');
-    if (this.#faults.get(about) === fault) return;
-    this.#faults.set(about, fault);
-    this.options.logger.warn({ about, fault }, 'the Docker engine is not synchronized');
   }
 }

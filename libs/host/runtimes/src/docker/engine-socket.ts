@@ -2,6 +2,7 @@
 
 import { SkeinError } from '@skein/contracts';
 import { refuseActivation } from '@skein/machine';
+import { lanes } from '../containers/lanes';
 import { SocketClient, type SocketResponse } from '../socket-client';
 import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engine-api';
 
@@ -12,13 +13,12 @@ import { callTimeoutMs, type EngineConnection, type EngineRequest } from './engi
 const changeTimeoutMs = 300_000;
 /** The engine answers only when it has the container's lock. */
 const holdTimeoutMs = 300_000;
-const maxEventBytes = 1_048_576;
 
 export class EngineSocket implements EngineConnection {
   readonly #client: SocketClient;
 
   /** `connections`: null for as many as there are requests. */
-  constructor(socketPath: string, connections: number | null = 4) {
+  constructor(socketPath: string, connections: number | null = lanes) {
     this.#client = new SocketClient(socketPath, {
       connections: connections ?? Infinity,
       timeoutMs: callTimeoutMs,
@@ -45,15 +45,7 @@ export class EngineSocket implements EngineConnection {
     const asked = { path, signal, isStream: true, headersTimeoutMs: Infinity };
     const answer = await this.#client.send(asked);
     if (answer.statusCode !== 200) throw await this.#failureOf('GET', path, answer);
-    let rest = '';
-    for await (const chunk of answer.body.setEncoding('utf8')) {
-      rest += String(chunk);
-      const lines = rest.split('\n');
-      rest = lines.pop() ?? '';
-      if (rest.length > maxEventBytes)
-        throw new SkeinError('internal', 'the engine sent an event that is too long');
-      yield* lines;
-    }
+    yield* this.#client.lines(answer);
   }
 
   async request({ method, path, body, or404 = false, timeoutMs }: EngineRequest): Promise<unknown> {

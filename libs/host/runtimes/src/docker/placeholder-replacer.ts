@@ -2,13 +2,9 @@
 // the object is missing and containers are disconnected. So it is saved first, and the next agent completes it if this one is killed.
 
 import type { Logger } from '@skein/messaging';
+import type { WantedNetwork } from '../containers/networks/declarations';
 import type { EngineApi, EngineEvent } from './engine-api';
-import {
-  replacementOf,
-  type EngineNetwork,
-  type PluginState,
-  type WantedNetwork,
-} from './plugin-core';
+import { replacementOf, type EngineNetwork, type PluginState } from './plugin-core';
 import { StartBarrier } from './start-barrier';
 
 export interface PlaceholderReplacerOptions {

@@ -23,7 +23,7 @@ function engine(locked: readonly string[]): Api {
         .filter(([Id, State]) => id?.includes(Id) ?? status?.includes(State))
         .map(([Id, State]) => ({ Id, State, Names: ['/web/link', `/${Id}`] }) as ContainerSummary);
     },
-    lastStart: (id) => (locked.includes(id) ? new Promise(() => undefined) : Promise.resolve(null)),
+    untilUnlocked: (id) => (locked.includes(id) ? new Promise(() => undefined) : Promise.resolve()),
   };
 }
 

@@ -4,10 +4,10 @@
 
 import type { KnownContainer } from '@skein/agent';
 import { EngineNotRunning } from '@skein/machine';
-import type { ContainerSummary, EngineApi } from './engine-api';
+import { nameOf, type ContainerSummary, type EngineApi } from './engine-api';
 
 export interface StartingContainersOptions {
-  readonly api: Pick<EngineApi, 'listed' | 'lastStart'>;
+  readonly api: Pick<EngineApi, 'listed' | 'untilUnlocked'>;
   /** False until the engine has answered since its last start. It answers nothing while it starts its own containers. */
   readonly isEngineUp: () => boolean;
 }
@@ -58,7 +58,7 @@ export class StartingContainers {
     // A locked inspection is left to its end. The engine would log an error for one that is canceled.
     for (const each of containers)
       void this.options.api
-        .lastStart(each.Id)
+        .untilUnlocked(each.Id)
         .catch(() => undefined)
         .then(() => silent.delete(each));
     const { least, most } = overtakingLists;
@@ -71,9 +71,4 @@ export class StartingContainers {
     const { api, isEngineUp } = this.options;
     return api.listed(by, isEngineUp() ? listTimeoutMs.up : listTimeoutMs.starting);
   }
-}
-
-/** The other names are those of links, such as `/web/db`. */
-export function nameOf({ Names: names }: ContainerSummary): string {
-  return names?.find((name) => name.lastIndexOf('/') === 0)?.slice(1) ?? '';
 }

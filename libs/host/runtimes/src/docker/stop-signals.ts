@@ -3,7 +3,7 @@
 // clock can go back. All times here are monotonic. Pure.
 
 import { constants } from 'node:os';
-import type { Container } from './engine-api';
+import type { Inspection } from './engine-api';
 
 /** A container that still runs this long after the signal has ignored it, unless its own timeout is longer. */
 const ignoredAfterMs = 300_000;
@@ -46,7 +46,7 @@ export class StopSignals {
   }
 
   /** Other signals, such as SIGHUP, ask a program to reload or to report, and SIGKILL takes no time. */
-  isStopping({ Id: id, State: state, Config: config }: Container, nowMs: number): boolean {
+  isStopping({ Id: id, State: state, Config: config }: Inspection, nowMs: number): boolean {
     const run = this.#runs.get(id);
     if (run === undefined) return false;
     run.name ??= state.StartedAt;

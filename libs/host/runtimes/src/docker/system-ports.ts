@@ -3,8 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { systemTime } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
-import { isNamespace } from '@skein/netlink';
-import { routesField } from '../default-routes';
+import { systemSandboxes } from '../containers/sandboxes';
 import { noteFile } from '../note-file';
 import type { DockerPorts } from './docker-ports';
 import { EngineSocket } from './engine-socket';
@@ -31,7 +30,7 @@ export function systemPorts(
         : (connections) => new EngineSocket(dockerSocket, connections),
     file: new PluginStateFile(stateDir),
     noteFile: (name) => noteFile(stateDir, name, logger),
-    sandboxes: { isNamespace, routesField },
+    sandboxes: systemSandboxes,
     newEndpointId: () => `d${randomBytes(10).toString('hex')}`,
     time: systemTime,
   };

@@ -59,6 +59,9 @@ interface Decided {
 /** Changes of the share within this time are read together. */
 const settleMs = 50;
 
+/** A rootless user has these with further labels. */
+export type Standings = Pick<ContainerStandings, keyof ContainerStandings>;
+
 export class ContainerStandings {
   /** Called when a container must be described again. */
   onChange: (containerId: string) => void = () => undefined;

@@ -10,6 +10,7 @@ export const mountsSchema = z
       .partial(),
   )
   .nullish();
+export type Mounts = z.output<typeof mountsSchema>;
 
 /** Sockets, devices, logs and caches. */
 const withoutData = /^\/(run|var\/run|dev|sys|proc|tmp|var\/tmp|var\/log|var\/cache)(\/|$)/;
@@ -17,7 +18,7 @@ const withoutData = /^\/(run|var\/run|dev|sys|proc|tmp|var\/tmp|var\/log|var\/ca
 const settingsFile =
   /(\.(conf|cfg|cnf|ini|ya?ml|toml|xml|env|pem|crt|key|sh|py|js|html|sock)|\/(Caddyfile|localtime|timezone))$/;
 
-export function keepsData(mounts: z.output<typeof mountsSchema>): boolean {
+export function keepsData(mounts: Mounts): boolean {
   // A proxy for all hosts keeps only certificates, and is meant to run on several.
   if (mounts?.some(({ Source }) => Source?.includes('/skein/discovery'))) return false;
   return (mounts ?? []).some(({ Type: type, Destination: path = '', RW: isWritable }) => {

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { matches, parseSelector, projectNameOf, refusedLabel, userLabel } from '@skein/share';
 import * as fc from 'fast-check';
-import { endpointNames } from '../docker/plugin-core';
+import { endpointNames } from '../containers/container-names';
 import { confinedLabels, fullName } from './confinement';
 
 const alice = {

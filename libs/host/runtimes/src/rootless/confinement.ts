@@ -5,8 +5,15 @@ import { tryOr } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
 import { composeLabel, composeLabelPrefix, givenNames, ignoredImageLabel } from '@skein/share';
 import { parsePorts, projectLabel, projectSuffix, publishLabel, refusedLabel } from '@skein/share';
-import { differsLabel, spreadLabel, userDomain, userLabel, type Admission } from '@skein/share';
-import { skeinLabels } from '../container-labels';
+import {
+  differsLabel,
+  isContainerId,
+  spreadLabel,
+  userDomain,
+  userLabel,
+  type Admission,
+} from '@skein/share';
+import { skeinLabels } from '../containers/container-labels';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -45,6 +52,19 @@ export function confinedLabels(labels: Labels, admission: Admission): Record<str
     ...(project && service && { [serviceLabel]: `${projectSuffix(service)}.${project}.${domain}` }),
     [userLabel]: user,
   };
+}
+
+/** Podman adds the start of the id, and Compose the name of the service. */
+export function confinedAliases(
+  aliases: readonly string[],
+  labels: Labels,
+  admission: Admission,
+): string[] {
+  const given = composeLabel({ labels }, 'service')?.toLowerCase();
+  const service = confinedLabels(labels, admission)[serviceLabel];
+  return [...new Set(aliases.map((alias) => alias.toLowerCase()))]
+    .filter((alias) => !isContainerId(alias))
+    .map((alias) => (alias === given && service ? service : fullName(alias, admission)));
 }
 
 function refusalOf([key, value]: [string, string], { user, ports }: Admission): string | undefined {

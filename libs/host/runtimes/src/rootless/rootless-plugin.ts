@@ -6,14 +6,17 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { ShareChanges } from '@skein/agent';
+import type { AgentEvent, Part, ShareChanges } from '@skein/agent';
 import { every, Rounds } from '@skein/basics';
 import type { ShareEndpoint } from '@skein/contracts';
 import { admissionsName, readOwnFile } from '@skein/machine';
 import type { UserSandboxes } from '@skein/netlink';
 import type { Report } from '@skein/problems';
 import { admissionsSchema, type Admission } from '@skein/share';
-import { uidOf, userIdStart } from '../cni/container-interfaces';
+import { uidOf, userIdStart } from '../cni/endpoint-ids';
+import { LeftoverSearch, type Leftover } from '../containers/leftovers/leftover-search';
+import type { RuntimeAnswers } from '../containers/runtimes';
+import type { DownContainer } from '../containers/starts/start-plan';
 import { CallSocket } from './call-socket';
 import { UserContainers, type UserContainersOptions } from './user-containers';
 
@@ -30,7 +33,7 @@ const sweepMs = 2_000;
 /** Podman keeps the namespace of a container that its restart policy is about to start again. */
 const emptyForMs = 10_000;
 
-export class RootlessPlugin {
+export class RootlessPlugin implements Part, RuntimeAnswers {
   /**
    * Undefined while the file is missing or damaged. No user is served then, and none loses
    * anything.
@@ -39,8 +42,7 @@ export class RootlessPlugin {
   readonly #users = new Map<number | undefined, UserContainers>();
   readonly #socket: CallSocket;
   readonly #sweeps: Rounds;
-  /** Since when the namespace of each endpoint has had no process. */
-  #emptySince = new Map<string, number>();
+  readonly #leftovers: LeftoverSearch;
   #isConnected = false;
   #hasWorkLeft = false;
   #cancelSweeps: (() => void) | undefined;
@@ -51,10 +53,17 @@ export class RootlessPlugin {
       this.#users.get(sandboxes.callerOf(socket));
     this.#socket = new CallSocket({ folder, callerOf, time });
     this.#sweeps = new Rounds(() => this.#trySweep(), { time });
+    const attempt = (search: () => Promise<void>): Promise<void> =>
+      search().catch((thrown: unknown) => this.#logFailure(thrown));
+    this.#leftovers = new LeftoverSearch({ find: () => this.#findEnded(), attempt, time });
   }
 
-  get problems(): Report[] {
-    return [...this.#users.values()].flatMap(({ reporter }) => reporter.problems);
+  get down(): DownContainer[] {
+    return [...this.#users.values()].flatMap(({ podman }) => podman.down);
+  }
+
+  problems(): Report[] {
+    return [...this.#users.values()].flatMap(({ podman }) => podman.problems());
   }
 
   /** Reads the file of `skein rootless`. Rejects if it is damaged. */
@@ -79,30 +88,28 @@ export class RootlessPlugin {
     if (left.length > 0) throw new Error(`${left.length} endpoints are still attached`);
   }
 
-  connect(): void {
-    if (this.#isConnected) return;
+  event(event: AgentEvent): void {
+    for (const { podman } of this.#users.values()) podman.event(event);
+    if (event.kind !== 'connected' || this.#isConnected) return;
     this.#isConnected = true;
-    for (const user of this.#users.values()) user.connect(this.options.endpoints.side);
     this.#cancelSweeps = every(this.options.time, sweepMs, () => {
-      const isNeeded = this.#hasWorkLeft || this.#users.size > 0;
-      if (isNeeded && !this.#sweeps.isRunning) void this.#sweeps.run();
+      if (!this.#hasWorkLeft && this.#users.size === 0) return;
+      for (const rounds of [this.#sweeps, this.#leftovers.rounds])
+        if (!rounds.isRunning) void rounds.run();
     });
     void this.#sweeps.run();
+  }
+
+  shareChanged(changes: ShareChanges | null): void {
+    for (const user of this.#users.values()) user.shareChanged(changes);
   }
 
   stop(): void {
     this.#cancelSweeps?.();
     this.#socket.close();
     void this.#sweeps.stop();
-    for (const { reporter } of this.#users.values()) void reporter.stop();
-  }
-
-  shareChanged(changes: ShareChanges | null): void {
-    for (const { reporter } of this.#users.values()) reporter.shareChanged(changes);
-  }
-
-  sendAgain(): void {
-    for (const { reporter } of this.#users.values()) reporter.sendAgain();
+    void this.#leftovers.rounds.stop();
+    for (const { podman } of this.#users.values()) void podman.stop();
   }
 
   #follow(admissions: readonly Admission[]): void {
@@ -110,14 +117,17 @@ export class RootlessPlugin {
       const { admission } = user;
       const next = admissions.find((other) => other.uid === uid && other.user === admission.user);
       user.admission = next ?? { ...admission, networks: [] };
-      if (next !== undefined) continue;
-      void user.reporter.stop();
-      this.#users.delete(uid);
+      // The user may have lost a port that a label publishes.
+      if (next !== undefined) user.podman.compare();
+      else {
+        void user.podman.stop();
+        this.#users.delete(uid);
+      }
     }
     for (const admission of admissions.filter(({ uid }) => !this.#users.has(uid))) {
       const user = new UserContainers(admission, { accountOf, ...this.options });
       this.#users.set(admission.uid, user);
-      if (this.#isConnected) user.connect(this.options.endpoints.side);
+      if (this.#isConnected) user.podman.event({ kind: 'connected' });
     }
   }
 
@@ -132,23 +142,21 @@ export class RootlessPlugin {
     try {
       this.#hasWorkLeft = await this.#sweep();
     } catch (thrown) {
-      this.options.logger.failed('clean up after rootless containers', { fault: String(thrown) });
+      this.#logFailure(thrown);
       this.#hasWorkLeft = true;
     }
   }
 
+  #logFailure(thrown: unknown): void {
+    this.options.logger.failed('clean up after rootless containers', { fault: String(thrown) });
+  }
+
   /** Resolves to true if containers of users run. */
   async #sweep(): Promise<boolean> {
-    const { endpoints, sandboxes, logger } = this.options;
+    const { endpoints, sandboxes } = this.options;
     const running = await endpoints.list(userIdStart);
-    const forbidden = running.filter((endpoint) => this.#isForbidden(endpoint));
-    for (const { id, networkId } of new Set([...forbidden, ...this.#endedAmong(running)])) {
-      logger.info(
-        { endpoint: id },
-        'detaching a rootless container that has ended or has no permission',
-      );
-      await endpoints.detach({ endpointId: id, network: networkId, waitMs: 1 });
-    }
+    for (const endpoint of running.filter((own) => this.#isForbidden(own)))
+      await this.#detach(endpoint, 'has no permission');
     for (const use of endpoints.stopped.filter(({ id }) => uidOf(id) !== undefined)) {
       const isGone = this.#isForbidden(use) || this.#users.get(uidOf(use.id))?.isLoggedOut;
       if (isGone) await endpoints.giveBack(use.id);
@@ -159,22 +167,26 @@ export class RootlessPlugin {
     return running.length > 0;
   }
 
-  /**
-   * Finds the containers that have ended without a call, as by a crash or a logout. Invariant
-   * (P14): no process is left in the namespace of such a container, and Podman is not starting one.
-   */
-  #endedAmong(running: readonly ShareEndpoint[]): ShareEndpoint[] {
-    const { sandboxes, time } = this.options;
+  /** Finds the containers that have ended without a call, as by a crash or a logout. */
+  async #findEnded(): Promise<Leftover[]> {
+    const { endpoints, sandboxes } = this.options;
+    const running = await endpoints.list(userIdStart);
     const pathOf = ({ sandbox }: ShareEndpoint): string => sandbox?.netns ?? '';
-    const emptyPaths = sandboxes.emptyAmong(running.map(pathOf));
-    const empty = running.filter((endpoint) => emptyPaths.has(pathOf(endpoint)));
-    const nowMs = time.monotonicMs();
-    this.#emptySince = new Map(empty.map(({ id }) => [id, this.#emptySince.get(id) ?? nowMs]));
-    return empty.filter(({ id }) => {
-      const user = this.#users.get(uidOf(id));
-      const idleAtMs = user?.isPresent() === true ? user.reporter.listedAtMs : nowMs;
-      return idleAtMs - (this.#emptySince.get(id) ?? nowMs) >= emptyForMs;
-    });
+    const withoutProcess = sandboxes.emptyAmong(running.map(pathOf));
+    return running
+      .filter((endpoint) => withoutProcess.has(pathOf(endpoint)))
+      .map((endpoint) => ({
+        id: endpoint.id,
+        graceMs: emptyForMs,
+        runtime: this.#users.get(uidOf(endpoint.id))?.podman,
+        release: () => this.#detach(endpoint, 'has ended'),
+      }));
+  }
+
+  #detach({ id, networkId }: ShareEndpoint, reason: string): Promise<void> {
+    const { endpoints, logger } = this.options;
+    logger.info({ endpoint: id }, `detaching a rootless container that ${reason}`);
+    return endpoints.detach({ endpointId: id, network: networkId, waitMs: 1 });
   }
 }
 

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { isIP, type Socket } from 'node:net';
 import { join } from 'node:path';
-import type { ClusterSide, ShareChanges } from '@skein/agent';
+import type { ShareChanges } from '@skein/agent';
 import { Mutex } from '@skein/basics';
 import { SkeinError, type EnrolledNetwork, type ShareEndpoint } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
@@ -12,28 +12,26 @@ import { podmanSocketOf } from '@skein/machine';
 import { Deadline } from '@skein/messaging';
 import type { UserSandboxes } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
-import { hasPolicy, hasSelectiveEgress, isContainerId, namesByShortForm } from '@skein/share';
-import { projectLabel, refusedLabel, sandboxSchema, shortNamesLabel } from '@skein/share';
-import { givenNames, type Admission, type FullNames } from '@skein/share';
-import { ContainerInterfaces, uidOf, type InterfaceSpec } from '../cni/container-interfaces';
-import { existingNetwork, readContainer, statusOf } from '../cni/netavark-call';
-import { podmanLabels } from '../cni/podman-events';
-import { findNameServers } from '../cni/podman-name-servers';
-import { PodmanReporter, type Container, type PodmanUser } from '../cni/podman-reporter';
-import { endpointNames } from '../docker/plugin-core';
+import { hasPolicy, hasSelectiveEgress } from '@skein/share';
+import { projectLabel, refusedLabel, sandboxSchema } from '@skein/share';
+import { givenNames, type Admission } from '@skein/share';
+import { lookupMs } from '../cni/cni-plugin';
+import { ContainerInterfaces, type InterfaceSpec } from '../cni/container-interfaces';
+import { uidOf } from '../cni/endpoint-ids';
+import type { Labels } from '../containers/container';
+import { endpointNames } from '../containers/container-names';
+import { causeOfCode } from '../containers/starts/start-plan';
 import type { Needs } from '../needs';
 import { noteFile } from '../note-file';
-import { ContainerStandings, type Standing } from '../projects/container-standings';
+import { existingNetwork, readContainer, statusOf } from '../podman/netavark-call';
+import { PodmanLink } from '../podman/podman-link';
+import { podmanId } from '../podman/start-errors';
 import { notAdmitted, type Caller } from './call-socket';
-import { confinedLabels, fullName, namesOfOthers } from './confinement';
+import { confinedAliases, confinedLabels, fullName } from './confinement';
 import type { RootlessCall } from './protocol';
-import {
-  aliasesPerContainer,
-  containerLimit,
-  maxBytes,
-  maxListed,
-  RequestBudget,
-} from './user-limits';
+import { aliasesPerContainer, containerLimit, maxListed } from './user-limits';
+import { ReadBudget, RequestBudget } from './user-limits';
+import { shortNamesOf, takenNames, UserStandings } from './user-standings';
 
 export interface UserContainersOptions extends Needs<'hostId' | 'endpoints' | 'time' | 'logger'> {
   readonly sandboxes: Pick<UserSandboxes, 'mountCallers'>;
@@ -46,52 +44,60 @@ export interface UserContainersOptions extends Needs<'hostId' | 'endpoints' | 't
   readonly root?: string;
 }
 
-/** Below the time that the plugin waits for `create`. */
-const lookupMs = 8_000;
 const maxNameServers = 3;
 const maxFormerAddresses = 100;
-/** They must fit into one label. */
-const maxShortNames = 15;
 
-export class UserContainers implements Caller, PodmanUser {
-  readonly maxBytes = maxBytes;
-  readonly reporter: PodmanReporter;
+export class UserContainers implements Caller {
+  readonly podman: PodmanLink;
   /** The namespace of the container that is being attached. */
   attaching: string | undefined;
-  readonly #podmanSocket: string;
   readonly #interfaces: ContainerInterfaces;
   readonly #budget: RequestBudget;
-  readonly #names: UserContainersOptions['names'];
   /** One attach at a time, so that the limit holds. */
   readonly #mutex = new Mutex();
   #formerAddresses: readonly string[] = [];
+  /** The servers of `--dns`, by the namespace of their container. */
+  readonly #nameServers = new Map<string, readonly string[]>();
 
   constructor(
     /** Its networks are empty once root has removed the user. */
     public admission: Admission,
     private readonly options: UserContainersOptions,
   ) {
-    const { stateDir, names, root = '/', time, logger } = options;
-    const file = noteFile(stateDir, `podman-standings-${admission.uid}`, logger);
-    const decided = new ContainerStandings({ ...options, file });
-    const standings = {
-      keepOnly: decided.keepOnly.bind(decided),
-      shareChanged: (changes?: ShareChanges | null) => decided.shareChanged(changes),
-      labelsOf: (container: Standing) => ({
-        ...decided.labelsOf(container),
-        ...this.#keptShortNames(container),
-      }),
-    };
-    const socket = join(root, podmanSocketOf(admission.uid));
-    this.#podmanSocket = socket;
+    const { hostId, endpoints, stateDir, names, searchDomains, root = '/', time, logger } = options;
+    const { uid, user } = admission;
+    const file = noteFile(stateDir, `podman-standings-${uid}`, logger);
+    const standings = new UserStandings(user, { hostId, endpoints, file, time });
     this.#budget = new RequestBudget(time);
-    this.#names = {
-      expectServers: (netns) => names.expectServers(netns),
-      useServers: (netns, servers) => names.useServers(netns, this.#usableServers(netns, servers)),
-    };
-    this.#interfaces = new ContainerInterfaces({ ...options, podmanSocket: socket, standings });
-    const reported = { socket, standings, names: this.#names, user: this };
-    this.reporter = new PodmanReporter({ ...options, ...reported });
+    const podman = (this.podman = new PodmanLink({
+      socket: join(root, podmanSocketOf(uid)),
+      names: {
+        expectServers: (netns) => names.expectServers(netns),
+        useServers: (netns, servers) => this.#useServers(netns, servers),
+      },
+      rootless: {
+        user: { uid, maxContainers: maxListed, isPresent: () => this.isPresent() },
+        confinement: {
+          user,
+          name: (name) => this.fullName(name),
+          labels: (labels) => confinedLabels(labels, this.admission),
+          aliases: (aliases, labels) => confinedAliases(aliases, labels, this.admission),
+        },
+        limits: new ReadBudget(time),
+        describe: async (description) => {
+          await this.#budget.wait();
+          return endpoints.side.describe(description);
+        },
+      },
+      hostId,
+      endpoints,
+      stateDir,
+      standings,
+      time,
+      logger,
+    }));
+    const ofHost = { hostId, endpoints, searchDomains, time, logger };
+    this.#interfaces = new ContainerInterfaces({ ...ofHost, podman, standings });
   }
 
   get uid(): number {
@@ -110,35 +116,14 @@ export class UserContainers implements Caller, PodmanUser {
     return existsSync(join(this.options.root ?? '/', `run/user/${this.uid}`));
   }
 
-  mayBeAsked(): boolean {
-    return !this.#budget.isSpent() && this.isPresent();
-  }
-
   fullName(name: string): string {
     return fullName(name, this.admission);
   }
 
-  /** Podman serves `-p` itself, so its ports are left out. */
-  confine(containers: readonly Container[]): Container[] {
-    if (containers.length > maxListed)
-      throw new Error(`${this.admission.user} has more than ${maxListed} containers`);
-    return containers.map((container) => ({
-      ...container,
-      Names: [this.fullName(container.Names[0] ?? container.Id)],
-      PodName: this.fullName(container.PodName),
-      Labels: confinedLabels(container.Labels ?? {}, this.admission),
-      Networks: container.Networks?.slice(0, 8).map((name) => name.slice(0, 64)),
-      Ports: null,
-    }));
-  }
-
-  connect({ describe }: ClusterSide): void {
-    this.reporter.connect({
-      describe: (description) => {
-        this.#budget.spend();
-        return describe(description);
-      },
-    });
+  /** A network that gets a policy takes the user's name servers away. */
+  shareChanged(changes: ShareChanges | null): void {
+    this.podman.shareChanged(changes);
+    if (changes === null) for (const known of this.#nameServers) this.#useServers(...known);
   }
 
   async answer(call: RootlessCall, socket: Socket): Promise<object | undefined> {
@@ -177,15 +162,31 @@ export class UserContainers implements Caller, PodmanUser {
   }
 
   #keyOf(given: InterfaceSpec): InterfaceSpec {
-    if (!/^[0-9a-f]{64}$/.test(given.containerId))
+    if (!podmanId.test(given.containerId))
       throw new SkeinError('invalid_request', 'The id of the container is not one of Podman');
     return { ...given, uid: this.uid, containerId: this.fullName(given.containerId) };
   }
 
-  async #attach({ id, input, isRepeated }: RootlessCall, socket: Socket): Promise<object> {
-    const { endpoints, sandboxes, logger } = this.options;
-    const given = readContainer(input, '', { isNew: true, isRootless: true });
+  async #attach(call: RootlessCall, socket: Socket): Promise<object> {
+    const given = readContainer(call.input, '', { isNew: true, isRootless: true });
     this.#demandPermitted(given.network);
+    try {
+      return await this.#attachPermitted(given, call, socket);
+    } catch (thrown) {
+      const { code, message } = SkeinError.from(thrown);
+      // A user's own mistakes are no problems of the host.
+      if (causeOfCode(code) === 'outage')
+        this.podman.refused(given.containerId, `${code}: ${message}`);
+      throw thrown;
+    }
+  }
+
+  async #attachPermitted(
+    given: InterfaceSpec,
+    { id, isRepeated }: RootlessCall,
+    socket: Socket,
+  ): Promise<object> {
+    const { endpoints, sandboxes } = this.options;
     const isWanted = (): boolean =>
       !socket.destroyed && this.admission.networks.includes(given.network);
     await endpoints.cluster.demandConnected();
@@ -203,8 +204,7 @@ export class UserContainers implements Caller, PodmanUser {
         await this.#interfaces.detach(spec, id);
         throw new SkeinError('forbidden', notAdmitted);
       }
-      const podman = { podmanSocket: this.#podmanSocket, maxBytes: maxBytes.inspection };
-      await findNameServers({ ...podman, names: this.#names, logger }, { ...given, netns });
+      await this.podman.attached(spec);
       return statusOf(spec, attached);
     } finally {
       this.attaching = undefined;
@@ -223,27 +223,23 @@ export class UserContainers implements Caller, PodmanUser {
       );
     if (!sandboxSchema.shape.interface.safeParse(given.ifname).success)
       throw refusal('The name of the interface must have 1 to 15 of a–z 0–9 _ . -');
-    const written = this.isPresent()
-      ? await podmanLabels(this.#podmanSocket, given.containerId, maxBytes.list).catch(() => ({}))
-      : {};
+    const written: Labels = (await this.podman.labelsOf(given.containerId).catch(() => ({}))) ?? {};
     const name = this.fullName(given.name ?? '');
-    const labels = confinedLabels(written ?? {}, this.admission);
+    const labels = confinedLabels(written, this.admission);
     if (labels[refusedLabel] !== undefined) throw new SkeinError('forbidden', labels[refusedLabel]);
-    const { names: told } = endpointNames({ name, labels });
-    // Podman adds the start of the id, and Compose the name of the service.
-    const aliases = [...new Set(given.aliases.map((alias) => alias.toLowerCase()))]
-      .filter((alias) => !isContainerId(alias) && alias !== told.service?.split('.')[0])
-      .map((alias) => this.fullName(alias));
+    const confined = confinedAliases(given.aliases, written, this.admission);
+    const { names: told } = endpointNames({ name, labels, aliases: confined });
+    const { aliases } = told;
 
     const network = endpoints.network(given.network) ?? (await this.#find(given.network));
     await this.#makeRoom(network, { ...key, aliases });
-    const taken = this.#takenIn(network.id);
+    const taken = takenNames(endpoints, network.id, this.admission.user);
     const isNew = !endpoints.hasRun(network.id, [{ name, id: key.containerId }]);
     if (isNew && labels[projectLabel] === undefined && taken.has(given.name?.toLowerCase())) {
       const message = `Somebody else has the name ${given.name} in network ${network.name}: choose another name`;
       throw new SkeinError('endpoint_name_taken', message);
     }
-    const shortNames = shortNamesOf({ ...told, aliases }, (short) => !taken.has(short));
+    const shortNames = shortNamesOf(told, (short) => !taken.has(short));
     return {
       ...key,
       addresses: [],
@@ -279,33 +275,15 @@ export class UserContainers implements Caller, PodmanUser {
     for (const { id } of stopped.slice(limit - others.length - 1)) await endpoints.giveBack(id);
   }
 
-  #takenIn(networkId: string): ReadonlySet<string | undefined> {
-    const { side, stored } = this.options.endpoints;
-    return namesOfOthers([...side.share().endpoints, ...stored], networkId, this.admission.user);
-  }
-
-  /**
-   * A container gets its short names at its start. It loses one for good when root takes it (P16).
-   */
-  #keptShortNames(container: Standing): Record<string, string> {
-    const { shortNames = [] } = this.options.endpoints.side.committed(container.endpointId) ?? {};
-    const taken = shortNames.length === 0 ? undefined : this.#takenIn(container.networkId);
-    return shortNamesOf(container, (short) => shortNames.includes(short) && !taken?.has(short));
-  }
-
   /** Invariant (P10): the user's own name server could make a domain rule open any address. */
-  #usableServers(netns: string, servers: readonly string[]): string[] {
-    const { endpoints } = this.options;
+  #useServers(netns: string, given: readonly string[]): void {
+    const { endpoints, names } = this.options;
+    const servers = given.filter((server) => isIP(server)).slice(0, maxNameServers);
     const own = endpoints.side.share().endpoints.filter(({ sandbox }) => sandbox?.netns === netns);
+    if (own.length > 0 && servers.length > 0) this.#nameServers.set(netns, servers);
+    else this.#nameServers.delete(netns);
     const networks = own.map(({ networkId }) => endpoints.network(networkId) ?? {});
-    if (networks.some((network) => hasPolicy(network) || hasSelectiveEgress(network))) return [];
-    return servers.filter((server) => isIP(server)).slice(0, maxNameServers);
+    const hasRules = networks.some((network) => hasPolicy(network) || hasSelectiveEgress(network));
+    names.useServers(netns, hasRules ? [] : servers);
   }
-}
-
-function shortNamesOf(names: FullNames, isFree: (name: string) => boolean): Record<string, string> {
-  const free = [...namesByShortForm(names).keys()].filter(
-    (short) => short.length < 64 && isFree(short),
-  );
-  return free.length === 0 ? {} : { [shortNamesLabel]: free.slice(0, maxShortNames).join() };
 }

@@ -189,7 +189,7 @@ it.each<[Partial<ShareNetwork>, boolean, string | undefined]>([
   [{ internal: true }, true, undefined],
 ])('with %j, the port is open: %s, and the gateway is %s', (options, open, gateway) => {
   networks = [{ ...denying, ...options }];
-  bridge.taken(null);
+  bridge.shareChanged(null);
   const found = [isOpen(8), sandboxes.get('web')?.gateway, isOpen(stranger)];
   expect(found).toEqual([open, gateway, true]);
 });
@@ -216,7 +216,7 @@ it.each([
   await bridge.expect('new');
   addStranger(10);
   event();
-  bridge.taken(null);
+  bridge.shareChanged(null);
   expect([stranger, 8, 10].filter(isOpen)).toEqual([stranger, 10]);
 });
 
@@ -257,7 +257,7 @@ it('leaves a container to the thread for starts until it has started', () => {
   follow('web', 'new');
   expect([starting, sandboxes.get('new')?.gateway]).toEqual([['new'], undefined]);
   reported.add('new');
-  bridge.taken(null);
+  bridge.shareChanged(null);
   expect([starting, sandboxes.get('new')?.gateway]).toEqual([[], '10.1.0.1']);
 });
 

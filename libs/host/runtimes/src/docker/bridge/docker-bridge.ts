@@ -133,7 +133,7 @@ export class DockerBridge implements BridgeGuardSource, Part {
   }
 
   /** Invariant (P10): the guard changes together with the share, before the push is confirmed. */
-  taken(changes: ShareChanges | null): void {
+  shareChanged(changes: ShareChanges | null): void {
     if (changes?.endpoints.some(({ after }) => after?.engine) === false) return;
     if (changes === null) this.#readNetworks();
     this.#decide();

@@ -2,11 +2,11 @@
 
 import type { ShareNetwork } from '@skein/contracts';
 import type { IgnoredOption } from '@skein/share';
-import type { Container } from '../engine-api';
+import type { Inspection } from '../engine-api';
 import type { EngineNetwork } from '../plugin-core';
 
 export function faultsOfPorts(
-  { HostConfig, NetworkSettings: { Ports, Networks } }: Container,
+  { HostConfig, NetworkSettings: { Ports, Networks } }: Inspection,
   network: ShareNetwork,
   bridge: EngineNetwork | undefined,
 ): IgnoredOption[] {

@@ -1,8 +1,8 @@
 // The actions that the plugin core returns for a call: reply, or first do something at the registry. `DockerPlugin` executes them and
 // passes the outcome to the core.
 
-import type { declareNetworkContract, RequestOf } from '@skein/contracts';
-import type { Refusal } from './plugin-state';
+import type { Declaration } from '../../containers/networks/declarations';
+import type { Refusal } from '../../containers/networks/refusal';
 
 /** An endpoint to attach. */
 export interface AttachOrder {
@@ -24,9 +24,6 @@ export interface AttachOrder {
   /** An earlier run of the agent has begun this attach. */
   readonly isRepeated?: true;
 }
-
-/** A network that was declared in the engine and does not exist yet. */
-export type Declaration = RequestOf<typeof declareNetworkContract>['network'];
 
 export type Action =
   | { readonly kind: 'reply'; readonly body: object }

@@ -6,9 +6,10 @@ import { reply, type Action, type AttachOrder } from './actions';
 import type { CallContext } from './call-context';
 import { latePoolOf } from './late-binding';
 import { boundPool, objectAddress, requestLatePool } from './late-pools';
-import { refuse, type Hold } from './plugin-state';
+import { refuse } from '../../containers/networks/refusal';
+import type { Hold } from './plugin-state';
+import { validAddress } from '../../containers/networks/declarations';
 import {
-  validAddress,
   isInside,
   isVersion6,
   networkIdOf,

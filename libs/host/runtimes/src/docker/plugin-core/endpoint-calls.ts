@@ -16,8 +16,10 @@ import { sourceName } from '@skein/dataplane';
 import { reply, type Action } from './actions';
 import { attach } from './address-calls';
 import type { CallContext } from './call-context';
-import { refuse, type Hold } from './plugin-state';
-import { validAddress, isInside, unsupportedOption, type KnownNetwork } from './networks';
+import { refuse } from '../../containers/networks/refusal';
+import type { Hold } from './plugin-state';
+import { validAddress, type KnownNetwork } from '../../containers/networks/declarations';
+import { isInside, unsupportedOption } from './networks';
 import type { CallOf } from './protocol';
 
 /** Interfaces are called `eth0`, `eth1`, … inside. */

@@ -6,7 +6,8 @@ import { crc32 } from '@skein/basics';
 import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/ip';
 import { driverName, namedNetwork, networkIdLabel, type EngineNetwork } from './network-objects';
 import { prefixOf, referenceIn } from './networks';
-import { refuse, type Binding, type Refusal } from './plugin-state';
+import { refuse, type Refusal } from '../../containers/networks/refusal';
+import type { Binding } from './plugin-state';
 
 /** A pool of a late-bound object. */
 export interface LatePool {

@@ -5,8 +5,9 @@ import { addressAt, cidrSize, formatAddress, parseCidr } from '@skein/ip';
 import { reply, type Action } from './actions';
 import type { CallContext } from './call-context';
 import { latePoolId, neutralRanges, neutralSubnet, type LatePool } from './late-binding';
-import { validAddress, isVersion6, prefixOf, rangeIn, subnetOf, type Pool } from './networks';
-import { refuse } from './plugin-state';
+import { validAddress } from '../../containers/networks/declarations';
+import { isVersion6, prefixOf, rangeIn, subnetOf, type Pool } from './networks';
+import { refuse } from '../../containers/networks/refusal';
 import type { CallOf } from './protocol';
 
 /** An engine before 27 asks for another pool as long as the host has a route to the one that it has got. */

@@ -6,16 +6,12 @@ import { reply, type Action } from './actions';
 import { notKnown } from './address-calls';
 import type { CallContext } from './call-context';
 import { isNeutral } from './late-binding';
-import { refuse } from './plugin-state';
-import { differingOption, flagOf, readOptions } from './network-options';
-import {
-  differenceOf,
-  genericOptions,
-  isOwnPool,
-  referenceIn,
-  type KnownNetwork,
-} from './networks';
-import { declarationOf, isOfEnginePools } from './placeholders';
+import { refuse } from '../../containers/networks/refusal';
+import { differingOption, flagOf, readOptions } from '../../containers/networks/network-options';
+import type { KnownNetwork } from '../../containers/networks/declarations';
+import { differenceOf, genericOptions, isOwnPool, referenceIn } from './networks';
+import { declarationOf } from '../../containers/networks/declarations';
+import { isOfEnginePools } from './placeholders';
 import type { CallOf } from './protocol';
 
 type Create = CallOf<'NetworkDriver.CreateNetwork'>;

@@ -10,31 +10,17 @@ import {
   formatAddress,
   parseAddress,
   parsePrefixedAddress,
-  withoutPrefix,
 } from '@skein/ip';
-import type { HostOptions } from '@skein/share';
-import { refuse, type Refusal } from './plugin-state';
+import { validAddress, type KnownNetwork } from '../../containers/networks/declarations';
+import { networkOptions } from '../../containers/networks/network-options';
+import { refuse, type Refusal } from '../../containers/networks/refusal';
 import { addressSpace } from './fixed-replies';
 import type { CallOf, PoolData } from './protocol';
-
-export interface KnownNetwork extends Readonly<HostOptions> {
-  readonly id: string;
-  readonly name: string;
-  readonly subnets: readonly {
-    readonly cidr: string;
-    readonly gateway: string;
-    readonly reserved: Readonly<Record<string, string>>;
-  }[];
-  readonly internal: boolean;
-}
 
 export type Subnet = KnownNetwork['subnets'][number];
 
 /** By name or id. */
 export type FindNetwork = (reference: string) => KnownNetwork | undefined;
-
-/** Options that name the network: `net` in `--ipam-opt` and `-o`, and `skein.network` in `-o`. */
-export const networkOptions = ['net', 'skein.network'] as const;
 
 export function referenceIn(options: Readonly<Record<string, unknown>>): string | undefined {
   for (const name of networkOptions) {
@@ -108,12 +94,6 @@ export function prefixOf(text: string): string | undefined {
 
 export function isVersion6({ cidr: text }: Subnet): boolean {
   return text.includes(':');
-}
-
-/** The address in canonical form, without prefix length. Undefined if it is invalid. */
-export function validAddress(text: string): string | undefined {
-  const parsed = parseAddress(withoutPrefix(text));
-  return parsed.ok ? formatAddress(parsed.value) : undefined;
 }
 
 export function isInside({ cidr: text }: Pick<Subnet, 'cidr'>, plain: string): boolean {

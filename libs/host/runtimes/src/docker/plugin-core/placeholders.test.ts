@@ -3,7 +3,8 @@
 import { describe, expect, it } from '@jest/globals';
 import { SimulatedRegistry, web } from '../../../test/simulated-registry';
 import { networkIdLabel, type EngineNetwork } from './network-objects';
-import { declarationFor, isPlaceholder, networkNameOf, replacementOf } from './placeholders';
+import { networkNameOf } from '../../containers/networks/declarations';
+import { declarationFor, isPlaceholder, replacementOf } from './placeholders';
 
 const object: EngineNetwork = {
   id: 'o1',

@@ -2,25 +2,27 @@
 // itself, the same ones on each host, and does not tell the plugin their names. So the agent declares the network afterwards, and
 // replaces the object by one that gets its addresses from Skein. Pure.
 
-import { crc32 } from '@skein/basics';
-import { dockerNetworkLabel, newNetworkNameSchema } from '@skein/contracts';
+import { dockerNetworkLabel } from '@skein/contracts';
 import { addressAt, cidr, containsCidr, formatAddress, parseCidr } from '@skein/ip';
-import type { Declaration } from './actions';
+import { declarationOf, networkNameOf, validAddress } from '../../containers/networks/declarations';
+import type {
+  Declaration,
+  EngineSubnet,
+  WantedNetwork,
+} from '../../containers/networks/declarations';
+import { keptLabel } from '../../containers/networks/network-plan';
 import { isNeutral } from './late-binding';
 import {
   driverName,
-  keptLabel,
   namedNetwork,
   networkIdLabel,
   objectOf,
   type EngineNetwork,
-  type EngineSubnet,
-  type WantedNetwork,
 } from './network-objects';
 import type { NetworkObject } from './object-body';
-import { readOptions, type NetworkOptions } from './network-options';
-import { validAddress, isInside } from './networks';
-import type { Refusal } from './plugin-state';
+import { readOptions } from '../../containers/networks/network-options';
+import { isInside } from './networks';
+import type { Refusal } from '../../containers/networks/refusal';
 
 /** A prefix that an engine cuts into subnets of this prefix length. */
 export interface EnginePool {
@@ -39,7 +41,6 @@ const builtInPools: readonly EnginePool[] = [
   { base: '192.168.0.0/16', size: 20 },
 ];
 const composeLabel = 'com.docker.compose.project';
-const longestName = 63;
 
 export function isPlaceholder(object: EngineNetwork): boolean {
   return object.driver === driverName && object.addressDriver !== driverName && !object.configOnly;
@@ -84,32 +85,6 @@ export function declarationFor(
   return { ...declaration, labels: { ...declaration.labels, [dockerNetworkLabel]: object.name } };
 }
 
-/** What the engine's own settings say of a network. */
-interface Settings {
-  readonly internal: boolean;
-  readonly subnets: readonly EngineSubnet[];
-  readonly isIpv4?: boolean;
-  readonly isIpv6?: boolean;
-}
-
-export function declarationOf(name: string, given: NetworkOptions, engine: Settings): Declaration {
-  const { subnet, range, gateway, reserve, label, internal = false, ...others } = given;
-  const { ipv4 = engine.isIpv4, ipv6 = engine.isIpv6, ...rest } = others;
-  const subnets =
-    subnet?.map((each, index) =>
-      index === 0 ? { cidr: each, range, gateway, reserved: reserve } : { cidr: each },
-    ) ?? engine.subnets.map(subnetSpecOf);
-  const families = (['ipv4', 'ipv6'] as const).filter((family) => ({ ipv4, ipv6 })[family]);
-  return {
-    ...rest,
-    name,
-    internal: internal || engine.internal,
-    ...(subnets.length > 0 && { subnets }),
-    ...(families.length > 0 && { families }),
-    ...(label !== undefined && { labels: label }),
-  };
-}
-
 /** Compose compares labels and options with its file, so they stay as they are. */
 export function replacementOf(object: EngineNetwork, network: WantedNetwork): NetworkObject {
   const wanted = objectOf(network);
@@ -132,15 +107,6 @@ export function replacementOf(object: EngineNetwork, network: WantedNetwork): Ne
   };
 }
 
-/** `shop_default` becomes `shop-default`. */
-export function networkNameOf(objectName: string): string {
-  const words = objectName.toLowerCase().match(/[a-z0-9]+/g) ?? [];
-  const name = words.join('-');
-  if (newNetworkNameSchema.safeParse(name).success) return name;
-  const checksum = crc32(new TextEncoder().encode(objectName)).toString(16).padStart(8, '0');
-  return `${name.slice(0, longestName - checksum.length - 1) || 'net'}-${checksum}`;
-}
-
 /** An engine shows the default gateway with each subnet that it has chosen. Nobody can ask for an address in such a subnet beforehand. */
 function isChosenByUser(
   subnet: EngineSubnet,
@@ -157,17 +123,4 @@ function hasDefaultGateway({ cidr: text, range = text, gateway = '' }: EngineSub
   const [subnet, first] = [cidr(text), formatAddress(addressAt(cidr(range), 0n))];
   const isAtStart = first === formatAddress(addressAt(subnet, 0n));
   return validAddress(gateway) === (isAtStart ? formatAddress(addressAt(subnet, 1n)) : first);
-}
-
-function subnetSpecOf({ cidr: text, gateway: given = '', reserved: aux = {} }: EngineSubnet) {
-  const gateway = validAddress(given);
-  const reserved = Object.entries(aux).flatMap(([name, each]) => {
-    const plain = validAddress(each);
-    return plain === undefined ? [] : [[name.toLowerCase().replaceAll('_', '-'), plain] as const];
-  });
-  return {
-    cidr: text,
-    ...(gateway === undefined ? {} : { gateway }),
-    ...(reserved.length === 0 ? {} : { reserved: Object.fromEntries(reserved) }),
-  };
 }

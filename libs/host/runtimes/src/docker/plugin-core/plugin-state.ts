@@ -1,7 +1,6 @@
 // The state of the plugin: the network of each of the engine's network objects, and the endpoints that are attached for the engine. The
 // engine sends some of it only once, so it is saved. `EngineLink` corrects differences from the engine's own state.
 
-import type { ErrorCode } from '@skein/contracts';
 import { withoutPrefix } from '@skein/ip';
 import type { Sandbox } from '@skein/resolver';
 import { sharedPortSchema } from '@skein/share';
@@ -170,15 +169,4 @@ export class PluginState {
     }
     return [...found.values()];
   }
-}
-
-/** An error that the engine gets instead of a reply. */
-export interface Refusal {
-  readonly kind: 'refuse';
-  readonly code: ErrorCode;
-  readonly message: string;
-}
-
-export function refuse(code: ErrorCode, message: string): Refusal {
-  return { kind: 'refuse', code, message };
 }

@@ -1,7 +1,9 @@
 // The network objects for services of an engine in Swarm mode.
 
 import { describe, expect, it } from '@jest/globals';
-import { keptLabel, type EngineNetwork, type WantedNetwork } from './network-objects';
+import type { WantedNetwork } from '../../containers/networks/declarations';
+import { keptLabel } from '../../containers/networks/network-plan';
+import type { EngineNetwork } from './network-objects';
 import { planSwarmObjects, type SwarmEngine } from './swarm-objects';
 
 const web: WantedNetwork = {

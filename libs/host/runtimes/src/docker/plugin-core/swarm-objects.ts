@@ -2,16 +2,17 @@
 // engine requests itself, so every engine has a template with these. A manager creates the network from it, once for the whole swarm. Pure.
 
 import { swarmDriver, swarmNetwork } from '@skein/contracts';
-import {
-  isAsWanted,
-  isKept,
-  objectOf,
-  type EngineNetwork,
-  type ObjectChange,
-  type SwarmObject,
-  type WantedNetwork,
-} from './network-objects';
+import type { WantedNetwork } from '../../containers/networks/declarations';
+import { hasSettingsOf } from '../../containers/networks/network-plan';
+import { isKept, objectOf, type EngineNetwork, type SwarmObject } from './network-objects';
 import type { NetworkObject } from './object-body';
+
+export interface ObjectChange {
+  /** Id of an object to remove first. If it has containers, this fails, and the whole change is skipped. */
+  readonly remove?: string;
+  readonly create?: NetworkObject | SwarmObject;
+  readonly reason: string;
+}
 
 export interface SwarmEngine {
   /** Whether the plugin for Swarm mode is enabled. */
@@ -37,7 +38,7 @@ export function planSwarmObjects(
     if (template === undefined) return [{ create, reason: 'template for Swarm mode missing' }];
     // A template cannot be internal. The network that is created from it is.
     const known = { ...template, internal: network.internal, subnets: subnetsOf(template) };
-    if (isAsWanted(known, network)) return [];
+    if (hasSettingsOf(known, network)) return [];
     return [{ remove: template.id, create, reason: 'the network has changed' }];
   });
   const ofServices = wanted

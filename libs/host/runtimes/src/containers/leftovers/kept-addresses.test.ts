@@ -1,0 +1,21 @@
+import { expect, it } from '@jest/globals';
+import type { OwnEndpoint } from '@skein/agent';
+import { attachment, givenContainer } from '../../../test/given-container';
+import type { Attachment } from '../container';
+import { withoutFuture } from './kept-addresses';
+
+const use = { id: 'e0', networkId: 'n1', container: { name: 'db', id: 'id-of-db' } } as OwnEndpoint;
+const idle = (networkId: Attachment['networkId']): Attachment[] => [{ network: 'web', networkId }];
+const stopping = [{ ...attachment, endpoint: { ...attachment.endpoint, id: 'e0' } }];
+
+it.each([
+  ['is stopped', { name: 'db', attachments: idle('n1') }, true],
+  ['was renamed', { name: 'new', id: 'id-of-db', attachments: idle('n1') }, true],
+  ['was created again', { name: 'db', id: 'new', attachments: idle(undefined) }, true],
+  ['is in the middle of its stop', { name: 'db', attachments: stopping }, true],
+  ['was removed', { name: 'other', attachments: idle('n1') }, false],
+  ['has left the network', { name: 'db', attachments: idle(null) }, false],
+  ['runs with another address', { name: 'db', attachments: [attachment] }, false],
+])('the address of a container that %s is kept', (_, facts, isKept) => {
+  expect(withoutFuture([use], [givenContainer(facts)])).toEqual(isKept ? [] : [use]);
+});
