@@ -2,12 +2,19 @@
 
 import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
+import {
+  connect,
+  errors,
+  type NatsConnection,
+  type Server,
+  type TlsOptions,
+} from '@nats-io/transport-node';
 import { SkeinError, withRetry } from '@skein/contracts';
 import { readCertificates } from '@skein/machine';
 import { Deadline } from './deadline';
 import type { Logger } from './logger';
 import { hostOf, type Reach, type ServerChoice } from './server-choice';
+import { ServerRoutes } from './server-routes';
 import { signIn } from './sign-in';
 import {
   defaultConnectTimeoutMs,
@@ -32,8 +39,9 @@ export async function openConnection(
     const connection = await connect({
       ...connectOptions(settings, deadline),
       reconnectToServer: (pool) => {
-        const chosen = choice.choose(pool.map(({ listen }) => listen));
-        return pool.find(({ listen }) => listen === chosen) ?? null;
+        const listed = pool.filter(isListed);
+        const chosen = choice.choose(listed.map(({ listen }) => listen));
+        return listed.find(({ listen }) => listen === chosen) ?? listed[0] ?? null;
       },
     });
     // The client forgets the servers that it has tried in vain before its first connection.
@@ -65,23 +73,30 @@ export async function openConnection(
   }
 }
 
-/** A server that has never had a route names no server, and not even itself. */
-export function reachOf(connection: NatsConnection): Reach {
-  return connection.info?.connect_urls?.toSorted() ?? [connection.getServer()];
-}
+/**
+ * The client adds each advertised server to its pool. A host may not reach those addresses, or not
+ * find them in the certificate, so only the listed servers are used.
+ */
+const isListed = ({ gossiped }: Server): boolean => !gossiped;
 
 export const listedServers = (connection: NatsConnection): string[] =>
-  connection.getServers().map(({ listen }) => listen);
+  connection
+    .getServers()
+    .filter(isListed)
+    .map(({ listen }) => listen);
 
 /**
  * Adds the servers of the managers that were promoted after this process had started, and returns
  * all. The current server names itself too, perhaps by another address than the listed one.
  */
-export function learnServers(connection: NatsConnection): string[] {
+export function learnServers(
+  connection: NatsConnection,
+  advertised: readonly string[] = [],
+): string[] {
   const listed = listedServers(connection);
-  const { connect_urls: reach = [], host = '' } = connection.info ?? {};
-  if (reach.length <= listed.length) return listed;
-  const added = reach.filter((server) => !listed.includes(server) && hostOf(server) !== host);
+  const { host = '' } = connection.info ?? {};
+  if (advertised.length <= listed.length) return listed;
+  const added = advertised.filter((server) => !listed.includes(server) && hostOf(server) !== host);
   if (added.length > 0) connection.setServers([...listed, ...added]);
   return [...listed, ...added];
 }
@@ -94,7 +109,9 @@ export async function probe(settings: NatsSettings, server: string): Promise<Rea
       Deadline.after(pingIntervalMs),
     );
     const connection = await connect({ ...options, reconnect: false });
-    const reach = reachOf(connection);
+    const routes = new ServerRoutes(connection);
+    await routes.learn();
+    const { reach } = routes;
     await connection.close();
     return reach;
   } catch {
@@ -124,7 +141,6 @@ function connectOptions(settings: NatsSettings, deadline: Deadline): Parameters<
     timeout: Math.max(100, Math.min(5_000, deadline.remainingMs())),
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true,
-    ignoreClusterUpdates: true,
     reconnectDelayHandler: () => jitter(reconnectWaitMs),
     noAsyncTraces: true,
   };

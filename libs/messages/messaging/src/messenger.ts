@@ -11,7 +11,6 @@ import {
   openConnection,
   pause,
   probe,
-  reachOf,
   type ConnectionStatus,
 } from './connection';
 import { Conversations } from './conversations';
@@ -22,6 +21,7 @@ import { isOwnAddress } from './own-address';
 import type { RequestOptions } from './requester';
 import { ServerChoice, type Reach } from './server-choice';
 import { pingServer } from './server-pings';
+import { ServerRoutes } from './server-routes';
 import { schemasOf } from './service-protocol';
 import type { NatsSettings } from './settings';
 import { drainOrEnd } from './subscription';
@@ -75,13 +75,19 @@ export class Messenger extends Conversations {
       systemTime,
     );
     void connection.closed().then(stopPings);
+    const routes = new ServerRoutes(connection);
     void choice.keep({
       isClosed: () => connection.isClosed(),
-      servers: () => (settings.isOneOfMany ? listedServers(connection) : learnServers(connection)),
-      current: () =>
-        messenger.connected
-          ? { server: connection.getServer(), reach: reachOf(connection) }
-          : undefined,
+      servers: () =>
+        settings.isOneOfMany
+          ? listedServers(connection)
+          : learnServers(connection, routes.advertised),
+      current: () => {
+        if (!messenger.connected) return undefined;
+        void routes.learn();
+        const { reach } = routes;
+        return reach && { server: connection.getServer(), reach };
+      },
       reconnect: (isUrgent) => messenger.reconnect(isUrgent ? urgentTimeoutMs : undefined),
     });
     return messenger;
@@ -156,7 +162,7 @@ export class Messenger extends Conversations {
   get servers(): { readonly all: string[]; readonly current: string | undefined } {
     const current = this.#connection.getServer();
     return {
-      all: this.#connection.getServers().map(({ listen }) => `nats://${listen}`),
+      all: listedServers(this.#connection).map((server) => `nats://${server}`),
       current: current === '' ? undefined : `nats://${current}`,
     };
   }

@@ -23,7 +23,7 @@ export interface ServerChoiceOptions {
 export interface ChosenConnection {
   isClosed(): boolean;
   servers(): readonly string[];
-  /** Undefined while it is not connected. */
+  /** Undefined while it is not connected, or does not know its server's routes. */
   current(): { readonly server: string; readonly reach: Reach } | undefined;
   /** `isUrgent`: pending replies may never come. */
   reconnect(isUrgent: boolean): Promise<void>;
