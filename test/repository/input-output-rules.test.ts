@@ -30,7 +30,7 @@ const planted: [string, string, string | null][] = [
   [command, 'console.log(name);', writer],
   [command, 'writeSync(1, name);', writer],
   [command, "writeFileSync('/dev/stdout', name);", writer],
-  [command, "import pc from 'picocolors';", writer],
+  [command, "import { styleText } from 'node:util';", writer],
   ['apps/host-agent/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
   ['libs/store/store-etcd/src/planted.ts', "import { readFileSync } from 'node:fs';", reader],
   ['libs/platform/machine/src/files/planted.ts', 'console.error(name);', writer],

@@ -1,26 +1,26 @@
 // The colors of commands. Only these pass the writer: it shows any other escape sequence as text.
 
+import { styleText } from 'node:util';
 import { forTerminal, trusted } from '@skein/machine';
-import pc from 'picocolors';
 
 type Style = (text: string) => string;
 
-function passing(style: Style): Style {
-  return (text) => trusted(style(forTerminal(text)));
-}
-
+/** `styleText` leaves colors out unless the output is a terminal, or FORCE_COLOR asks for them. */
 export function createColors(isWanted: boolean = true) {
-  const { bold, dim, red, green, yellow, cyan, whiteBright, bgBlack } = pc.createColors(
-    isWanted && !!pc.isColorSupported,
-  );
+  // Node would let FORCE_COLOR win over NO_COLOR.
+  const isRefused = process.argv.includes('--no-color') || Boolean(process.env['NO_COLOR']);
+  const style = (format: Parameters<typeof styleText>[0]): Style => {
+    const chosen = isWanted && !isRefused ? format : [];
+    return (text) => trusted(styleText(chosen, forTerminal(text)));
+  };
   return {
-    bold: passing(bold),
-    dim: passing(dim),
-    red: passing(red),
-    green: passing(green),
-    yellow: passing(yellow),
-    cyan: passing(cyan),
-    whiteOnBlack: passing((text) => bgBlack(whiteBright(text))),
+    bold: style('bold'),
+    dim: style('dim'),
+    red: style('red'),
+    green: style('green'),
+    yellow: style('yellow'),
+    cyan: style('cyan'),
+    whiteOnBlack: style(['bgBlack', 'whiteBright']),
   };
 }
 
