@@ -1,11 +1,11 @@
-// docs/reference/configuration.md and the schemas have the same settings, with the same values and defaults; and the command line's and
-// Compose's are those that are read there.
+// The schemas say which settings exist. The programs' list of names is written from them, and
+// docs/reference/configuration.md has the same settings, values and defaults. For the command line
+// and Compose, the variables that are read there take the place of a schema.
 
 import { describe, expect, it } from '@jest/globals';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { z } from 'zod';
-import { documentedSettings } from '@skein/machine';
 import { consensusSchema } from '../../apps/consensus/src/consensus.config';
 import { gatewayConfigSchema } from '../../apps/gateway/src/gateway.config';
 import { hostAgentConfigSchema } from '../../apps/host-agent/src/host-agent.config';
@@ -32,26 +32,52 @@ function rowsBelow(heading: string): string[][] {
 const bare = (cell: string | undefined): string => (cell ?? '').replaceAll('`', '');
 const namesBelow = (heading: string): string[] => rowsBelow(heading).map(([name]) => bare(name));
 
-describe.each([
-  ['Every service', commonSchema],
-  ['consensus', consensusSchema],
-  ['ipam', ipamConfigSchema],
-  ['registry', registryConfigSchema],
-  ['gateway', gatewayConfigSchema],
-  ['host-agent', hostAgentConfigSchema],
-  ['single', singleConfigSchema],
-])('docs/reference/configuration.md, %s', (heading, schema) => {
+const namesIn = (text: string, pattern: RegExp): string[] =>
+  [...new Set([...text.matchAll(pattern)].map(([, name = '']) => name))].toSorted();
+
+const schemas = {
+  common: commonSchema,
+  consensus: consensusSchema,
+  ipam: ipamConfigSchema,
+  registry: registryConfigSchema,
+  gateway: gatewayConfigSchema,
+  'host-agent': hostAgentConfigSchema,
+  single: singleConfigSchema,
+};
+
+/** The command line has no schema: each command reads the variables that it needs. */
+function readByCommands(): string[] {
+  const sources = readdirSync(join(root, 'apps/cli/src'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts') && !path.endsWith('.test.ts'))
+    .map((path) => read(join('apps/cli/src', path)));
+  return namesIn(sources.join('\n'), /\b(?:env|environment)\['(SKEIN_\w+)'\]/g);
+}
+
+it('the list of names is current; `npm run docs` writes it', () => {
+  const ofSchemas = Object.entries(schemas).map(([program, { shape }]) => {
+    const variables = Object.keys(shape).map(environmentName);
+    return [program, variables.filter((name) => name.startsWith('SKEIN_')).toSorted()] as const;
+  });
+  const compose = namesIn(read('docker-compose.yml'), /\$\{(SKEIN_\w+):-/g);
+  const names = { ...Object.fromEntries(ofSchemas), cli: readByCommands(), compose };
+  const path = 'libs/platform/machine/src/generated/setting-names.ts';
+  const text = `// Generated from the schemas of the settings by \`npm run docs\`. Do not edit.
+
+/** The names of all settings by their reader, since no program loads the schemas of the others. */
+export const settingNames = ${JSON.stringify(names, null, 2)};
+`;
+  if (process.env['SKEIN_WRITE_DOCS'] === '1') writeFileSync(join(root, path), text);
+  expect(read(path)).toBe(text);
+});
+
+describe.each(Object.entries(schemas))('docs/reference/configuration.md, %s', (program, schema) => {
+  const heading = program === 'common' ? 'Every service' : program;
   const fields = new Map(
     Object.entries<z.ZodType>(schema.shape).map(([field, of]) => [environmentName(field), of]),
   );
 
   it('names every setting, and no others', () => {
     expect(namesBelow(heading).toSorted()).toEqual([...fields.keys()].toSorted());
-  });
-
-  it('gives `doctor` and the services the names of the settings', () => {
-    const found = documentedSettings(read('docs/reference/configuration.md')).get(heading);
-    expect(found).toEqual(namesBelow(heading).filter((name) => name.startsWith('SKEIN_')));
   });
 
   it.each(rowsBelow(heading).map(([name, values, fallback]) => [bare(name), values, fallback]))(
@@ -79,15 +105,8 @@ describe.each([
 });
 
 describe('docs/reference/configuration.md', () => {
-  const namesIn = (text: string, pattern: RegExp): string[] =>
-    [...new Set([...text.matchAll(pattern)].map(([, name = '']) => name))].toSorted();
-
   it('has what the command line reads', () => {
-    const sources = readdirSync(join(root, 'apps/cli/src'), { recursive: true, encoding: 'utf8' })
-      .filter((path) => path.endsWith('.ts') && !path.endsWith('.test.ts'))
-      .map((path) => read(join('apps/cli/src', path)));
-    const reads = namesIn(sources.join('\n'), /\b(?:env|environment)\['(SKEIN_\w+)'\]/g);
-    expect(namesBelow('The command line').toSorted()).toEqual(reads);
+    expect(namesBelow('The command line').toSorted()).toEqual(readByCommands());
   });
 
   it('has what Compose reads, with its defaults', () => {

@@ -2,12 +2,10 @@ import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { documentedSettings } from '@skein/machine';
 import { ignoredSettings } from './ignored-settings';
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-const manual = documentedSettings(read('docs/reference/configuration.md'));
 
 let folder = '';
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'skein-settings-'))));
@@ -15,7 +13,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function findingsFor(file: string, text: string): string[] {
   writeFileSync(join(folder, file), text);
-  return ignoredSettings(manual, folder).map(({ detail }) => detail);
+  return ignoredSettings(folder).map(({ detail }) => detail);
 }
 
 it.each([

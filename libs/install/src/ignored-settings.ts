@@ -5,27 +5,28 @@ import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { closest, distance } from 'fastest-levenshtein';
 import { tryOr } from '@skein/basics';
-import { documentedSettings, readOwnFile } from '@skein/machine';
+import { readOwnFile, settingNames } from '@skein/machine';
 import { report, type Report } from '@skein/problems';
 import { configFolder } from './host-description';
 
-const services = ['consensus', 'ipam', 'registry', 'gateway'];
-/** The programs that read each file, by their headings in the manual. */
-const readers = new Map<string, string[]>([
-  ...services.map((name): [string, string[]] => [name, ['Every service', name]]),
-  ['agent', ['Every service', 'host-agent']],
-  ['store', ['Every service', ...services]],
-  ['common', ['Every service', 'host-agent', ...services]],
+const services = ['consensus', 'ipam', 'registry', 'gateway'] as const;
+const ofServices = services.flatMap((service) => settingNames[service]);
+/** The settings of each file besides the common ones. Other files are for the command line. */
+const settingsByFile = new Map<string, readonly string[]>([
+  ...services.map((service) => [service, settingNames[service]] as const),
+  ['agent', settingNames['host-agent']],
+  ['store', ofServices],
+  ['common', [...settingNames['host-agent'], ...ofServices]],
 ]);
 
-export function ignoredSettings(manual = documentedSettings(), folder = configFolder): Report[] {
-  const all = [...manual.values()].flat();
+export function ignoredSettings(folder = configFolder): Report[] {
+  const all = Object.values(settingNames).flat();
   // Only root can read the folder.
-  const files = all.length === 0 ? [] : tryOr(() => readdirSync(folder), []);
+  const files = tryOr(() => readdirSync(folder), []);
   const paths = files.filter((file) => file.endsWith('.env')).map((file) => join(folder, file));
   return paths.flatMap((path) => {
-    const headings = readers.get(basename(path, '.env')) ?? ['The command line'];
-    const known = headings.flatMap((heading) => manual.get(heading) ?? []);
+    const own = settingsByFile.get(basename(path, '.env'));
+    const known = own === undefined ? settingNames.cli : [...settingNames.common, ...own];
     const lines = tryOr(() => readOwnFile(path), '').split('\n');
     return lines.flatMap((line, at) => {
       // The value may be a secret, so only the name is shown.

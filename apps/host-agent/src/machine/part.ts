@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import type { HostState } from '@skein/agent';
 import { listed } from '@skein/basics';
 import { defaultPorts, ignoredSettings, readDescription, stateDir } from '@skein/install';
-import { documentedSettings } from '@skein/machine';
 import { trackedConnections } from '@skein/netlink';
 import { report, type Report } from '@skein/problems';
 import type { HostAgentConfig } from '../host-agent.config';
@@ -43,7 +42,7 @@ export function machinePart(
   messenger: LateMessenger,
 ): HostPart {
   // The agent of a local cluster has no files in /etc/skein.
-  const manual = identityDir === stateDir ? documentedSettings() : undefined;
+  const isInstalled = identityDir === stateDir;
   const readTables = tableReader();
   return {
     problems: async () => {
@@ -53,7 +52,7 @@ export function machinePart(
       }));
       const tables = await readTables(ofNetworks.map(({ netns }) => netns));
       return [
-        ...(manual ? ignoredSettings(manual) : []),
+        ...(isInstalled ? ignoredSettings() : []),
         ...routeProblems(messenger.current?.missingRoutes ?? []),
         ...trackingProblems('of its own', await trackedConnections('/proc/self/ns/net')),
         ...ofNetworks.flatMap(({ place, netns }) =>

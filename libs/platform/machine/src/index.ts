@@ -4,6 +4,7 @@ export * from './built-file';
 export * from './bulk-data';
 export * from './connection-limit';
 export * from './files';
+export * from './generated/setting-names';
 export * from './installation';
 export * from './local-socket';
 export * from './port-holders';

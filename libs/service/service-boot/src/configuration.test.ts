@@ -60,8 +60,8 @@ describe('configuration', () => {
   });
 
   it('names a variable that no program knows, without its value', () => {
-    const environment = { SKEIN_LOG_LEVL: 'debug', SKEIN_LOG_LEVEL: 'info', PATH: '/bin' };
-    expect(unknownSettings(environment, ['SKEIN_LOG_LEVEL'])).toEqual(['SKEIN_LOG_LEVL: unknown']);
+    const environment = { SKEIN_LOG_LEVL: 'debug', SKEIN_VTEP: '192.0.2.1', PATH: '/bin' };
+    expect(unknownSettings(environment)).toEqual(['SKEIN_LOG_LEVL: unknown']);
   });
 
   it('keeps a password unchanged except for its line end', () => {

@@ -1,7 +1,7 @@
 // Reads the configuration from environment variables and reports all errors at once. The variable of a field
 // `dataDir` is SKEIN_DATA_DIR; variables with a standard name keep it. Services read the environment only here.
 
-import { documentedSettings } from '@skein/machine';
+import { settingNames } from '@skein/machine';
 import { defaultConnectTimeoutMs } from '@skein/messaging';
 import { parseEtcdAddress, plainValue } from '@skein/basics';
 import * as z from 'zod';
@@ -55,12 +55,10 @@ export function ignoredSettings(schema: z.ZodObject, environment: Environment): 
 }
 
 /** One line for each `SKEIN_…` variable that no program knows. Not an error: Kubernetes sets such variables. */
-export function unknownSettings(
-  environment: Environment,
-  known = [...documentedSettings().values()].flat(),
-): string[] {
+export function unknownSettings(environment: Environment): string[] {
+  const known = Object.values(settingNames).flat();
   const isUnknown = (name: string) => name.startsWith(environmentPrefix) && !known.includes(name);
-  const names = known.length === 0 ? [] : Object.keys(environment).filter(isUnknown);
+  const names = Object.keys(environment).filter(isUnknown);
   return names.map((name) => `${name}: unknown`);
 }
 

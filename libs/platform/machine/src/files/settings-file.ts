@@ -1,8 +1,5 @@
 // Files with one setting in each line, as systemd and shells read them.
 
-import { tryOr } from '@skein/basics';
-import { builtFile } from '../built-file';
-import { readOwnFile } from './own-file';
 import { fileError, readText } from './user-file';
 
 const assignment = /^(?:export\s+)?([A-Z][A-Z0-9_]*)\s*=\s*(.*)$/;
@@ -34,16 +31,4 @@ export function settingsIn(text: string): Record<string, string> {
     return name === undefined ? [] : [[name, value.replace(/^(['"])(.*)\1$/, '$2')] as const];
   });
   return Object.fromEntries(pairs);
-}
-
-/**
- * The names of all settings by their heading in the manual, which a test compares with the schemas.
- * No program has the schemas of the others. Empty if the manual has been removed.
- */
-export function documentedSettings(
-  manual = tryOr(() => readOwnFile(builtFile('../docs/reference/configuration.md')), ''),
-): Map<string, string[]> {
-  const sections = manual.split('\n## ').slice(1);
-  const namesIn = (section: string) => section.match(/(?<=^\| `)SKEIN_\w+/gm) ?? [];
-  return new Map(sections.map((section) => [section.split('\n', 1).join(), namesIn(section)]));
 }
