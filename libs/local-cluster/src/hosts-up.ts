@@ -1,11 +1,10 @@
 // Waits until the hosts of a local cluster have registered, which takes a moment after their agents have started.
 
-import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { sendRequest } from '@skein/machine';
 
 type ListedHost = Pick<HostView, 'name' | 'state' | 'reason' | 'heldBackMs'>;
 
@@ -35,13 +34,11 @@ export async function hostsUp(
 
 /** The hosts, or why they can't be listed. */
 async function listHosts(url: string, token: string): Promise<ListedHost[] | string> {
-  // Not `fetch`: loading it would take CPU time from the services that are starting.
-  const request = get(`${url}/v1/hosts?limit=1000`, {
+  const response = await sendRequest(`${url}/v1/hosts?limit=1000`, {
     headers: { authorization: `Bearer ${token}` },
     // Node's own agent can follow HTTP_PROXY.
     agent: false,
   });
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
   const body = (await json(response)) as { hosts?: ListedHost[]; detail?: string };
   return body.hosts ?? `the gateway answered ${response.statusCode}: ${body.detail}`;
 }

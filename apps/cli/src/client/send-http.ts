@@ -1,8 +1,9 @@
-// Sends requests with Node's own HTTP client. Loading `fetch` would take more CPU time than all else that a short command does.
+// Sends the requests of commands to a gateway, and follows its redirects.
 
-import { Agent, request as requestPlain, type IncomingMessage } from 'node:http';
+import { Agent, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { HttpReply, HttpRequest } from '@skein/gateway-client';
+import { sendRequest } from '@skein/machine';
 import type { GatewayAddress } from './address';
 
 /** As many as `fetch` follows. */
@@ -35,19 +36,15 @@ export const sendWithNode = async (
   }
 };
 
-async function sendOnce(
+function sendOnce(
   url: string,
   { method, headers, body, signal }: HttpRequest,
   { ca, localAddress }: Connection,
 ): Promise<IncomingMessage> {
   const isTls = url.startsWith('https:');
-  const request = isTls ? (await import('node:https')).request : requestPlain;
   // NODE_TLS_REJECT_UNAUTHORIZED=0, set for another program, must not turn the check off.
   const route = isTls ? { ca, rejectUnauthorized: true } : { agent: directAgent };
-  const options = { method, headers, signal, localAddress, ...route };
-  return new Promise((resolve, reject) => {
-    request(url, options, resolve).on('error', reject).end(body);
-  });
+  return sendRequest(url, { method, headers, signal, localAddress, ...route }, body);
 }
 
 /** Follows a redirect only for a GET, and only within one origin: the token must not reach another server. */
