@@ -167,7 +167,7 @@ export default tseslint.config(
   },
   {
     // Tests may use the fixtures of other projects.
-    files: ['**/*.test.ts', '{apps,libs}/**/test/**/*.ts'],
+    files: ['**/*.test.ts', '{apps,libs}/**/test/**/*.ts', 'test/**/*.ts'],
     rules: { '@nx/enforce-module-boundaries': 'off' },
   },
   {

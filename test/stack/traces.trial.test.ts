@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
 import { eventually } from '@skein/waiting';
-import { Collector, type ReceivedSpan } from '../support/collector';
+import { Collector, type ReceivedSpan } from '../../libs/service/telemetry/test/collector';
 
 const endpoints = '/v1/networks/web/endpoints';
 

@@ -1,7 +1,7 @@
 // The spans that a collector receives over HTTP.
 
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
-import { Collector } from '../../../../../test/support/collector';
+import { Collector } from '../../test/collector';
 import { OpenTelemetry } from './open-telemetry';
 
 let collector: Collector;
