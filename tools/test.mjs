@@ -7,12 +7,16 @@
 //
 // The system tests run in parts, one after the other. They often wait, so the fast tests run beside
 // them with a low priority. No fast test depends on the speed of the machine.
+//
+// SKEIN_MINIMAL_SYSTEM names the folder of a minimal Debian. The files of the quick run then get
+// only its programs and those of the set-up. A file that skips a test there runs again with all.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './setup/process.mjs';
 import { writeBatches } from './test/batches.mjs';
 import { listTests, runJest } from './test/jest-runs.mjs';
+import { writeMinimalPath } from './test/minimal-path.mjs';
 import { isSkipped, keepTimes, listSkipped } from './test/results.mjs';
 
 const words = process.argv.slice(2);
@@ -36,9 +40,13 @@ function kindOfSystemTest(path, text) {
   return path.includes('.system.test.') ? 'small' : 'paired';
 }
 
-function isChosen({ path, text, kind }) {
-  if (isQuick) return kind === 'fast' || /^\/\/ Checks the promises? P\d/m.test(text);
-  return isSelected || !path.includes('.trial.test.');
+function isInQuickRun({ text, kind }) {
+  return kind === 'fast' || /^\/\/ Checks the promises? P\d/m.test(text);
+}
+
+function isChosen(file) {
+  if (isQuick) return isInQuickRun(file);
+  return isSelected || !file.path.includes('.trial.test.');
 }
 
 async function filesOf(project) {
@@ -53,25 +61,37 @@ mkdirSync(batchesFolder, { recursive: true });
 const work = mkdtempSync(join(batchesFolder, 'run'));
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 const chosen = (await Promise.all(['fast', 'system'].map(filesOf))).flat().filter(isChosen);
+const minimalSystem = process.env.SKEIN_MINIMAL_SYSTEM;
+const minimalPath = minimalSystem && writeMinimalPath(minimalSystem, join(work, 'programs'));
 
-async function runPart(kind) {
-  const files = chosen.filter((file) => file.kind === kind);
+async function runFiles(kind, files, { isMinimal }) {
   if (files.length === 0) return [];
   const { title, workers } = parts[kind];
   const isFast = kind === 'fast';
+  const note = isMinimal ? ', with the programs of a minimal Debian' : '';
   const announce = (state) =>
-    console.error(`\n● ${state} after ${Math.round(process.uptime())} s: ${title}`);
+    console.error(`\n● ${state} after ${Math.round(process.uptime())} s: ${title}${note}`);
   announce('Started');
-  const folder = join(work, kind);
+  const folder = mkdtempSync(join(work, kind));
   const results = await runJest({
     project: isFast ? 'fast' : 'system',
     paths: writeBatches(files, folder),
     flags: [...given, `--maxWorkers=${workers}`, ...(isFast ? [] : ['--forceExit'])],
     folder,
     isBackground: isFast,
+    searchPath: isMinimal ? minimalPath : process.env.PATH,
   });
   announce('Ended');
   return results;
+}
+
+async function runPart(kind) {
+  const files = chosen.filter((file) => file.kind === kind);
+  const quick = minimalPath ? files.filter(isInQuickRun) : [];
+  const tried = await runFiles(kind, quick, { isMinimal: true });
+  const done = tried.filter(({ tests, failures }) => failures.length > 0 || !tests.some(isSkipped));
+  const others = files.filter(({ path }) => !done.some((result) => result.path === path));
+  return [...done, ...(await runFiles(kind, others, { isMinimal: false }))];
 }
 
 const fast = runPart('fast');

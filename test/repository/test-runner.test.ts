@@ -56,7 +56,7 @@ it('is alone', async () => {
 });`;
 
 /** Runs the runner in a clone with these test files. */
-async function run(tests: Record<string, string>, ...args: string[]) {
+async function run(tests: Record<string, string>, args: string[], minimalSystem = '') {
   const folder = mkdtempSync(join(tmpdir(), 'skein-runner-'));
   folders.push(folder);
   for (const part of ['libs/one', 'test/demo', 'test/other', 'test/stack'])
@@ -67,7 +67,8 @@ async function run(tests: Record<string, string>, ...args: string[]) {
   writeFileSync(join(folder, 'jest.config.mjs'), config);
   for (const [name, source] of Object.entries(tests))
     writeFileSync(join(folder, `${name}.test.cjs`), source);
-  const child = spawn(process.execPath, [join(folder, 'tools/test.mjs'), ...args]);
+  const env = { ...process.env, SKEIN_MINIMAL_SYSTEM: minimalSystem };
+  const child = spawn(process.execPath, [join(folder, 'tools/test.mjs'), ...args], { env });
   // The error output ends only when Jest and the programs of its tests have ended too.
   const [stdout] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
   return { folder, code: child.exitCode, lines: stdout.trimEnd().split('\n') };
@@ -87,7 +88,7 @@ describe('tools/test.mjs', () => {
       'test/demo/a': isAlone,
       'test/demo/b': isAlone,
     };
-    const { code, lines, folder } = await run(tests, '--all');
+    const { code, lines, folder } = await run(tests, ['--all']);
     expect([code, lines.at(-1)]).toEqual([1, '7 passed, 3 failed, 1 skipped']);
     expect(lines).toContain('not run here: is left out');
     expect(lines).toContain('failed: libs/one/broken.test.cjs: loads');
@@ -97,9 +98,35 @@ describe('tools/test.mjs', () => {
     expect(readFileSync(join(folder, times), 'utf8').match(/\d s .*\.test\.cjs/g)).toHaveLength(9);
   });
 
+  it('hides programs that a minimal system lacks from the quick run, unless a test asks for them', async () => {
+    const system = mkdtempSync(join(tmpdir(), 'skein-minimal-'));
+    folders.push(system);
+    for (const place of ['usr/bin', 'usr/sbin'])
+      mkdirSync(join(system, place), { recursive: true });
+    writeFileSync(join(system, 'usr/bin/sh'), '');
+    const promise = '// Checks the promise P1.';
+    const works = (command: string): string =>
+      `require('node:child_process').spawnSync('sh', ['-c', '${command}']).status === 0`;
+    const needs = (command: string): string =>
+      `it('runs', () => expect(${works(command)}).toBe(true));`;
+    const tests = {
+      'libs/one/unasked': needs('git --version'),
+      'test/stack/unasked': `${promise}\n${needs('git --version')}`,
+      'test/stack/asking': `${promise}\n(${works('git --version')} ? it : it.skip)('asks', () => undefined);`,
+      'test/stack/provided': `${promise}\n${needs('node --version')}`,
+      'test/stack/slow': needs('git --version'),
+    };
+    const { lines } = await run(tests, ['--all'], system);
+    expect(lines.filter((line) => /^failed|passed/.test(line))).toEqual([
+      'failed: test/stack/unasked.test.cjs: runs',
+      'failed: libs/one/unasked.test.cjs: runs',
+      '3 passed, 2 failed, 0 skipped',
+    ]);
+  });
+
   it('runs only the system tests of promises by default, and fails for a skipped test if it is told to', async () => {
     const tests = { 'test/stack/a': `// Checks the promise P1.\n${always}`, 'test/stack/b': never };
-    const { code, lines } = await run(tests, '--fail-on-skip');
+    const { code, lines } = await run(tests, ['--fail-on-skip']);
     expect([code, ...lines.slice(-3)]).toEqual([
       1,
       'failed: no test may be skipped here',
@@ -110,7 +137,7 @@ describe('tools/test.mjs', () => {
 
   it('runs a trial that is selected, and does not list the tests that -t leaves out', async () => {
     const tests = { 'test/stack/long.trial': always, 'test/stack/never': never };
-    const { code, lines } = await run(tests, 'trial', '-t', 'holds');
+    const { code, lines } = await run(tests, ['trial', '-t', 'holds']);
     expect([code, lines.at(-1)]).toEqual([0, '1 passed, 0 failed, 1 skipped']);
     expect(lines.join()).not.toContain('not run here');
   });
@@ -120,10 +147,9 @@ describe('tools/test.mjs', () => {
       require('node:child_process').spawn('sleep', ['1000'], { stdio: 'inherit' });
       process.kill(process.ppid, 'SIGTERM');
     }, 1e6);`;
-    const { code, lines } = await run(
-      { 'test/stack/a': terminates, 'test/demo/b': isAlone },
+    const { code, lines } = await run({ 'test/stack/a': terminates, 'test/demo/b': isAlone }, [
       '--all',
-    );
+    ]);
     expect([code, lines]).toEqual([143, ['']]);
   });
 });

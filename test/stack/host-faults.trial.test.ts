@@ -18,7 +18,7 @@ afterAll(() => stack?.stop());
 async function attach(name: string, host: string) {
   const { netns } = await stack.cluster.control.call('addContainer', { name });
   if (name === 'refusing') {
-    const argv = ['sysctl', '-w', 'net.ipv6.conf.default.disable_ipv6=1'];
+    const argv = ['sh', '-c', 'echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6'];
     const { code } = await stack.cluster.control.call('run', { container: name, argv });
     expect(code).toBe(0);
   }

@@ -235,17 +235,18 @@ describeWherePossible(
       for (const id of ['h1', 'h2', 'h3'])
         expect((await stack.call('GET', `/v1/hosts/${id}`)).body.repairs).toBe(0);
       // Other broadcasts stay on their host.
-      await inside('b', 'sysctl -q net.ipv4.icmp_echo_ignore_broadcasts=0');
+      await inside('b', `sh -c 'echo 0 >/proc/sys/net/ipv4/icmp_echo_ignore_broadcasts'`);
       await reaches('d', '-b 10.7.0.255');
       expect(await pings('c', '-b 10.7.0.255')).toBe(false);
 
       const { processes } = await stack.cluster.control.call('status', {});
       for (const { name } of processes) await stack.cluster.control.call('kill', { process: name });
       // Only the new holder's announcement can correct the client's entries now.
-      await inside(
-        'c',
-        'sysctl -q net.ipv4.neigh.eth0.delay_first_probe_time=600 net.ipv6.neigh.eth0.delay_first_probe_time=600',
-      );
+      for (const family of ['ipv4', 'ipv6'])
+        await inside(
+          'c',
+          `sh -c 'echo 600 >/proc/sys/net/${family}/neigh/eth0/delay_first_probe_time'`,
+        );
       await stopFirst();
       await eventually(async () => expect(await holds('d')).toBe(2), limitMs);
       for (const address of [...floating, '192.168.9.1']) await reaches('c', address);

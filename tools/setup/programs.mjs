@@ -31,6 +31,8 @@ const debian = (name, ...commands) => [
   },
 ];
 
+const iprouteCommands = ['ip', 'bridge', 'ss', 'tc'];
+
 const utilLinux = {
   paths: [],
   versionFlag: '--version',
@@ -60,7 +62,7 @@ export const programs = {
   ip: {
     paths: ['iproute2/ip'],
     versionFlag: '-V',
-    sources: [debian('iproute2', 'ip', 'bridge', 'ss', 'tc')],
+    sources: [debian('iproute2', ...iprouteCommands)],
     remedy: "Install your distribution's iproute2 and run this again.",
   },
   nft: {
@@ -72,6 +74,8 @@ export const programs = {
   unshare: utilLinux,
   nsenter: utilLinux,
 };
+
+export const providedCommands = [...Object.keys(programs), ...iprouteCommands];
 
 /** Programs that benchmarks compare with. Like all below, they are fetched on demand. */
 const peerPrograms = {

@@ -35,7 +35,7 @@ export async function listTests(project, given) {
 }
 
 /** Runs these files, and returns a result for each test file. A crash of Jest is one failure. */
-export async function runJest({ project, paths, flags, folder, isBackground }) {
+export async function runJest({ project, paths, flags, folder, isBackground, searchPath }) {
   const outputFile = join(folder, 'results.json');
   const args = [
     // This pattern takes the batches too, whichever patterns are among the flags.
@@ -49,6 +49,7 @@ export async function runJest({ project, paths, flags, folder, isBackground }) {
     cwd: root,
     env: {
       ...process.env,
+      PATH: searchPath,
       SKEIN_HOME: root,
     },
     stdio: ['ignore', 'ignore', 'inherit'],

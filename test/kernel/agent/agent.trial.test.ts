@@ -1,10 +1,12 @@
 import { beforeAll, expect, it } from '@jest/globals';
-import { describeWherePossible } from '../../support/where-possible';
+import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { runScenario, lackingNamespaces } from '../support/run-scenario';
 
 type Observations = Record<string, unknown>;
 
-describeWherePossible(await lackingNamespaces(), 'agents on the real kernel', () => {
+const lacking = (await lackingNamespaces()) ?? lackingProgram('pgrep', 'procps');
+
+describeWherePossible(lacking, 'agents on the real kernel', () => {
   let observed: Observations;
 
   beforeAll(async () => {

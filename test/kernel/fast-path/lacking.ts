@@ -12,6 +12,7 @@ export async function lackingFastPath(): Promise<string | null> {
     return 'needs Linux 6.6';
   if (!existsSync('/proc/sys/net/bridge')) return 'not loaded: modprobe br_netfilter';
   if (!existsSync('/sbin/ethtool')) return 'not installed: apt install ethtool';
+  if (!existsSync('/sbin/sysctl')) return 'not installed: apt install procps';
   const { stdout } = spawnSync('/sbin/ldconfig', ['-p'], { encoding: 'utf8' });
   return stdout.includes('libbpf.so.1')
     ? lackingNamespaces()

@@ -233,7 +233,7 @@ async function ending() {
 /** By its ports, this connection could be one that the remaining rule allows. */
 async function endingFromLowPort() {
   const setPorts = (range: string) =>
-    inside('one', `sysctl -w net.ipv4.ip_local_port_range='${range}'`);
+    inside('one', `sh -c 'echo ${range} >/proc/sys/net/ipv4/ip_local_port_range'`);
   const servers = { a, b };
   await forEach(servers, (server) => server.run('listen', 40_080));
   await program(deny, 'name=one service=app 40080', 'service=app name=one');
