@@ -6,8 +6,8 @@ import type { RunOptions } from './systems';
 
 /** The commits of the last release, and of the one before it, whose hosts must be refused. */
 export const releases = {
-  '0.6.0': '7377d458',
   '0.7.0': '7c332dab',
+  '0.8.0': '6419701d',
 } as const;
 export type Release = keyof typeof releases;
 

@@ -1,5 +1,6 @@
 // apt takes a cluster from the last release to this one, one host after the other, and the backup
-// takes it back, as docs/runbooks/upgrade.md describes it. Clients use every feature meanwhile.
+// takes it back, as docs/runbooks/upgrade.md describes it. Clients use every feature meanwhile,
+// in containers of Docker, of root's Podman and of a rootless user.
 // Runs alone: it counts lost packets.
 
 import { beforeAll, expect, it } from '@jest/globals';
@@ -9,7 +10,7 @@ import { describeWherePossible, lackingProgram } from '../../support/where-possi
 import { lackingWireguard } from '../../support/wireguard';
 import { BootedHosts, lacking, prepareMs, signal, soon } from '../booted-hosts';
 import { captureClearFrames } from './clear-frames';
-import { allHosts, edgeHosts, edgePort, EveryFeature, mutedCode } from './every-feature';
+import { allHosts, edgeHosts, edgePort, EveryFeature, managers, mutedCode } from './every-feature';
 import { probeDuring, type Failure } from './probes';
 
 const trialMs = 900_000;
@@ -25,7 +26,7 @@ describeWherePossible(
   lacking ?? lackingProgram('tcpdump') ?? (await lackingWireguard()),
   `a cluster of ${lastRelease} with every feature in use`,
   () => {
-    const world = new BootedHosts();
+    const world = new BootedHosts('rootless');
     let features: EveryFeature;
     let oldPackage = '';
 
@@ -34,6 +35,7 @@ describeWherePossible(
       await Promise.all(allHosts.map((host) => addSmallHost(world.hosts, host, oldPackage)));
       features = new EveryFeature(world.hosts);
       await features.setUp();
+      await expectContainersWork();
       await world.on('h1', 'skein export >/root/skein.yaml');
       await soon(() => world.on('h1', 'skein doctor'));
       await world.on('h1', `skein cluster backup ${backup}`);
@@ -44,6 +46,14 @@ describeWherePossible(
       await soon(() => world.on('h1', "skein cluster status | grep 'tolerates 1 more'"));
       await soon(async () => expect(await world.on(host, askWeb)).toBe('hello'));
     }
+
+    async function expectContainersWork(): Promise<void> {
+      await features.sites.expectStartsWork();
+      await features.projects.expectServed();
+    }
+
+    const problemCodes = async (): Promise<string[]> =>
+      (await features.problems()).map(({ code }) => code);
 
     /** Runs the steps under traffic, and prints the figures. Returns what has failed. */
     async function failuresOf(title: string, steps: Steps): Promise<Failure[]> {
@@ -111,7 +121,13 @@ describeWherePossible(
       'is upgraded without a failed request, a lost packet or a clear frame, and keeps its ports',
       async () => {
         const before = await world.portsOf(allHosts);
-        const failures = await failuresOf('upgrade', [...installing(allHosts), ...testing]);
+        const failures = await failuresOf('upgrade', [
+          ...installing(managers),
+          ['containers on the old worker', expectContainersWork],
+          ...installing(['h4']),
+          ['containers on the new worker', expectContainersWork],
+          ...testing,
+        ]);
         expect(failures.slice(0, 20)).toEqual([]);
         expect(await world.portsOf(allHosts)).toEqual(before);
       },
@@ -119,6 +135,24 @@ describeWherePossible(
     );
 
     it('is the same cluster after the upgrade', expectSameCluster);
+
+    it('keeps the copies of projects as they were through a restart, and lists them', async () => {
+      await features.projects.restart();
+      await soon(() => features.projects.expectServed());
+      await soon(async () => {
+        expect(await problemCodes()).toEqual(
+          expect.arrayContaining(['second_copy', 'data_spread']),
+        );
+      });
+    });
+
+    it('keeps a service spread that is deployed with the label, as the changelog says', async () => {
+      for (const host of ['h1', 'h4'] as const) {
+        await features.projects.deployFiles(host, 'skein.spread: "true"');
+        await soon(() => features.projects.expectServed());
+      }
+      await soon(async () => expect(await problemCodes()).not.toContain('data_spread'));
+    });
 
     it(
       'goes back by its backup, and opens nothing meanwhile',
@@ -144,6 +178,7 @@ describeWherePossible(
           await untilBack(host);
         }
         await expectSameCluster();
+        await expectContainersWork();
         expect((await failuresOf('restored', testing)).slice(0, 20)).toEqual([]);
       },
       trialMs,

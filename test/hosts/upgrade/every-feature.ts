@@ -4,12 +4,15 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { addressOf, busyboxArchive, internetAddress, joinCommandIn } from '@skein/application';
+import { addressOf, addRootlessUser, busyboxArchive } from '@skein/application';
+import { internetAddress, joinCommandIn } from '@skein/application';
 import type { HostId, Hosts } from '@skein/application';
 import type { Problem } from '@skein/contracts';
 import { Laptop } from '../../support/laptop';
 import { soon } from '../booted-hosts';
 import { internet, processOf, serveIn, startPlace, type Client, type Place } from './probes';
+import { Projects } from './projects';
+import { rootlessUser, RuntimeSites, type Runtime } from './runtimes';
 
 export const managers = ['h1', 'h2', 'h3'] as const;
 export const allHosts = [...managers, 'h4'] as const;
@@ -32,6 +35,8 @@ const configuration = `
   skein network create shop --ipv4 --ipv6 --policy deny --flows --discovery --host-access
   skein policy allow shop --from label:role=client --to any --port 80,80/udp
   skein policy allow shop --from label:role=client --to domain=api.test --port 80,80/udp
+  skein policy allow shop --from user=${rootlessUser},label:role=client --to any --port 80,80/udp
+  skein policy allow shop --from user=${rootlessUser} --to domain=api.test --port 80,80/udp
   skein policy allow shop --from outside --to web --port 80,80/udp
   skein policy allow shop --from outside --to mapped --port 80,80/udp
   skein policy allow shop --from device=laptop --to web --port 80,80/udp
@@ -57,17 +62,26 @@ const webOptions = `--network shop --network-alias web --label skein.service.che
 
 export class EveryFeature {
   readonly clients: Client[] = [];
+  readonly sites: RuntimeSites;
+  readonly projects: Projects;
 
-  constructor(private readonly hosts: Hosts) {}
+  constructor(private readonly hosts: Hosts) {
+    this.sites = new RuntimeSites(hosts, 'h4');
+    this.projects = new Projects(hosts, 'h1', 'h4');
+  }
 
   /** The hosts must have the package, and be in no cluster. */
   async setUp(): Promise<void> {
     await this.#startInternet();
     await this.#formCluster();
     await this.hosts.on('h1', configuration);
+    await this.hosts.on('h4', `skein rootless allow ${rootlessUser} --network shop`);
     await this.#startServers();
     await this.#startClients();
     await this.#muteProblem();
+    await this.sites.start();
+    for (const { code, subject } of await this.projects.start())
+      await this.hosts.on('h1', `skein problem mute ${code} '${subject}'`);
   }
 
   /** The cluster's problems, with the muted ones. */
@@ -105,6 +119,7 @@ export class EveryFeature {
         `ip address add ${ipv6Of(host)}/64 dev eth0 nodad; ip route add default via ${ipv6Router}`,
       );
     await hosts.on('h4', `${busyboxArchive} | podman import -q - busybox`);
+    await addRootlessUser(hosts, 'h4', rootlessUser);
     await hosts.on('h1', `skein init --address ${addressOf('h1')}`);
     for (const host of allHosts.slice(1)) {
       const token = await hosts.on(
@@ -127,7 +142,7 @@ export class EveryFeature {
       host: HostId,
       name: string,
       options: string,
-      runtime?: string,
+      runtime?: Runtime,
     ): Promise<Place> => {
       const place = await startPlace(hosts, host, name, options, runtime);
       await serveIn(hosts, place);
@@ -136,6 +151,7 @@ export class EveryFeature {
     await serve('h2', 'web-h2', webOptions);
     await serve('h4', 'web-h4', webOptions);
     await serve('h4', 'pod', '--network shop', 'podman');
+    await serve('h4', 'notes', '--network shop', 'rootless');
     await serve('h3', 'mapped', '--network shop -p 8080:80 -p 8080:80/udp');
     await serve('h2', 'vault', '--network secret --label skein.publish=8001:80,8001:80/udp');
     await serve('h3', 'plain', '--network plain --label skein.publish=8002:80,8002:80/udp');
@@ -168,10 +184,11 @@ export class EveryFeature {
     const inShop = ['web:80', '[web]:80', 'pod:80', 'mapped:80', 'cart.shop.example:80'];
     const inInternet = ['api.test:80', 'payments:80'];
     const forbidden = ['!web:81', '!other.test:80'];
-    const all = [...inShop, ...inInternet, ...forbidden];
+    const all = [...inShop, `notes.user-${rootlessUser}:80`, ...inInternet, ...forbidden];
     add(await startPlace(hosts, 'h1', 'client', client), all);
     add(await startPlace(hosts, 'h3', 'client-with-port', `${client} -p 8081:80`), all);
     add(await startPlace(hosts, 'h4', 'pod-client', client, 'podman'), all);
+    add(await startPlace(hosts, 'h4', 'user-client', client, 'rootless'), [...all, 'notes:80']);
     add(await startPlace(hosts, 'h4', 'reader', '--network secret'), [
       'vault:80',
       '[vault]:80',

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { internetAddress, type HostId, type Hosts } from '@skein/application';
+import { commandOf, type Runtime } from './runtimes';
 
 /** A network namespace, with the name server that its programs use. */
 export interface Place {
@@ -68,17 +69,17 @@ export async function startPlace(
   host: HostId,
   name: string,
   options: string,
-  runtime = 'docker',
+  runtime: Runtime = 'docker',
 ): Promise<Place> {
-  const start = `${runtime} run -d --name ${name} --stop-signal KILL ${options.replace(/\s+/g, ' ')}`;
+  const start = `run -d --name ${name} --stop-signal KILL ${options.replace(/\s+/g, ' ')}`;
   const printed = await hosts.on(
     host,
-    `${start} busybox sleep infinity >/dev/null
-       ${runtime} inspect -f '{{.NetworkSettings.SandboxKey}}' ${name} | xargs realpath
-       ${runtime} exec ${name} awk '/^nameserver/ { print $2; exit }' /etc/resolv.conf`,
+    `${commandOf(runtime, `${start} busybox sleep infinity`)} >/dev/null
+     ${commandOf(runtime, `inspect -f '{{.State.Pid}}' ${name}`)}
+     ${commandOf(runtime, `exec ${name} awk '/^nameserver/ { print $2; exit }' /etc/resolv.conf`)}`,
   );
-  const [path = '', nameServer = ''] = printed.split('\n');
-  return { name, netns: `${await processOf(hosts, host)}/root${path}`, nameServer };
+  const [pid = '', nameServer = ''] = printed.split('\n');
+  return { name, netns: `${await processOf(hosts, host)}/root/proc/${pid}/ns/net`, nameServer };
 }
 
 /** The server ends with the hosts. */
