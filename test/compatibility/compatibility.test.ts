@@ -1,6 +1,6 @@
 // A program that was written for the last release runs unchanged. It uses the command line, REST,
 // NATS and settings of that release, and no code of Skein. `released.txt` lists what the release
-// offered. SKEIN_RECORD=0.7.0 builds that release, writes the file, and runs the tests on it.
+// offered. SKEIN_RECORD=0.8.0 builds that release, writes the file, and runs the tests on it.
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';

@@ -11,11 +11,16 @@ const file = join(import.meta.dirname, 'released.txt');
 /** Services call only each other on these. The trials of an upgrade cover them. */
 const internalSubjects = [
   /^skein\.v1\.ipam-actor\./,
-  /^skein\.v1\.ipam\.(allocate-with|command|command-each)$/,
-  /^skein\.v1\.registry\.(attach-each|create-endpoints-each|reload-view|view)$/,
+  /^skein\.v1\.ipam\.(command|command-each)$/,
+  /^skein\.v1\.registry\.(attach-each|reload-view|view)$/,
 ];
 /** The manual names the subjects between agents and managers, but shows none of their fields. */
 const agentSubject = /^skein\.v1\.(registry\.\*\.|host-agent\.\*\.(?!status$|traffic$))/;
+/** The schemas of the release have these fields, but they have no effect, and no page shows them. */
+const unusedFields = [
+  /[ .](areFeaturesAssumed|needsEncryption|replacedContainers)$/,
+  /^(?!.*ways-out ).* olderHosts$/,
+];
 
 export function readReleased(): string[] {
   return readFileSync(file, 'utf8')
@@ -50,6 +55,7 @@ function aliasesIn(page: string): string[][] {
 
 export function isForUsers(line: string): boolean {
   const [kind, subject = '', ...field] = line.split(' ');
+  if (unusedFields.some((pattern) => pattern.test(line))) return false;
   if (kind !== 'nats') return true;
   if (internalSubjects.some((pattern) => pattern.test(subject))) return false;
   return field.length === 0 || !agentSubject.test(subject);

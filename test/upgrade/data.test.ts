@@ -1,5 +1,5 @@
 // Every release can open the data of earlier ones. Each file in `data/` was written by a release,
-// and is kept for ever. SKEIN_RECORD=0.6.0 builds that release, and writes its file.
+// and is kept for ever. SKEIN_RECORD=0.8.0 builds that release, and writes its file.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 // Every release reads what `skein init` and `skein join` of earlier ones have written to
-// /etc/skein. A local cluster has no such files, so SKEIN_RECORD=0.7.0 records them on booted
-// hosts, as root.
+// /etc/skein. A local cluster has no such files, so SKEIN_RECORD=0.8.0 records them on booted
+// hosts, as root. It also records the data that containers.test.ts opens.
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import { addSmallHost, earlierRelease, Hosts, joinCommandIn, system } from '@ske
 import { lastRelease, type Release } from '@skein/application';
 import { readAgentSettings, readDescription } from '@skein/install';
 import { home } from '../support/skein-command';
+import { containersSuffix, recordContainers } from './record-containers';
 
 /** The text of each file by its path, for each host. */
 type HostFiles = Record<string, Record<string, string>>;
@@ -20,11 +21,15 @@ const descriptionPath = '/etc/skein/host.json';
 const settingsPath = '/etc/skein/agent.env';
 const secrets = /(?<=^SKEIN_(GOSSIP_KEYS|JOIN_TOKEN)=).+/gm;
 
+function writeJson(name: string, value: object): void {
+  writeFileSync(join(dataFolder, name), `${JSON.stringify(value, null, 2)}\n`);
+}
+
 /** Records a single manager, and then the same cluster with a second manager and a worker. */
 async function record(release: Release): Promise<void> {
   const { signal } = new AbortController();
   const debianPackage = await earlierRelease('package', release, { home, signal });
-  const root = await system('host', 'debian-13', { home, signal, step: () => undefined });
+  const root = await system('rootless', 'debian-13', { home, signal, step: () => undefined });
   const hosts = new Hosts({ home, system: root, hasSites: false, signal });
   const filesOf = async (host: 'h1' | 'h2' | 'h3') => ({
     [descriptionPath]: await hosts.on(host, `cat ${descriptionPath}`),
@@ -43,7 +48,8 @@ async function record(release: Release): Promise<void> {
       'second manager': await filesOf('h2'),
       worker: await filesOf('h3'),
     };
-    writeFileSync(join(dataFolder, release + suffix), `${JSON.stringify(recorded, null, 2)}\n`);
+    writeJson(release + suffix, recorded);
+    writeJson(release + containersSuffix, await recordContainers(hosts));
   } finally {
     await hosts.stop();
   }

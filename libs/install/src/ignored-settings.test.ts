@@ -48,7 +48,7 @@ it.each([
 });
 
 it('accepts the files that the previous release has written', () => {
-  const hosts = JSON.parse(read('test/upgrade/data/0.7.0.hosts.json')) as object;
+  const hosts = JSON.parse(read('test/upgrade/data/0.8.0.hosts.json')) as object;
   const files = Object.values(hosts).flatMap((host: Record<string, string>) =>
     Object.entries(host).filter(([path]) => path.endsWith('.env')),
   );
