@@ -79,6 +79,15 @@ it.each([
   expect(detailsOf('data_spread', [member, member, { ...member, host }])).toHaveLength(count);
 });
 
+it.each([
+  ['db:7', 1],
+  ['db:0', 0],
+])('names a copy without a turn if the other one, %s, serves too', (copy, count) => {
+  const old = { service: 'db', labels: { 'skein.was-spread': 'true' } };
+  const replaced = { service: 'db', host: 'h2', labels: { 'skein.copy': copy } };
+  expect(detailsOf('data_spread', [old, replaced])).toHaveLength(count);
+});
+
 it('names a paused container that is in no service', () => {
   const endpoints = [
     { name: 'db', unready: 'paused' },

@@ -3,7 +3,7 @@
 import { listed } from '@skein/basics';
 import { inNetwork, raise, type RaisedProblem } from '@skein/problems';
 import { containerNameOf, projectNameOf, serviceNameOf } from '@skein/share';
-import { wasSpreadLabel, withheldOf } from '@skein/share';
+import { copyOf, noTurnLabel, withheldOf } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
 
 const maxNames = 10;
@@ -39,18 +39,21 @@ function secondCopyProblems(
   });
 }
 
+/** A copy without a turn shares its clients with each other copy that serves. */
 function spreadProblems(
   state: EntryState,
   network: NetworkEntry,
   running: readonly EndpointEntry[],
 ): RaisedProblem[] {
-  const marked = running.filter(({ labels }) => labels[wasSpreadLabel] !== undefined);
+  const hasNoTurn = ({ labels }: EndpointEntry): boolean => labels[noTurnLabel] !== undefined;
+  const serving = running.filter((endpoint) => hasNoTurn(endpoint) || copyOf(endpoint)?.turn);
   const byService = Map.groupBy(
-    marked,
+    serving,
     (endpoint) => serviceNameOf(endpoint) ?? containerNameOf(endpoint),
   );
   return [...byService].flatMap(([name, endpoints]) => {
-    if (new Set(endpoints.map(({ host }) => host)).size < 2) return [];
+    const hostCount = new Set(endpoints.map(({ host }) => host)).size;
+    if (hostCount < 2 || !endpoints.some(hasNoTurn)) return [];
     const hosts = hostNames(state, endpoints);
     return raise('data_spread', inNetwork(network.name, 'service', name), { hosts });
   });

@@ -20,8 +20,8 @@ export const differsLabel = 'skein.differs-by-host';
 export const apartLabel = 'skein.apart';
 export const copyLabel = 'skein.copy';
 export const withheldLabel = 'skein.withheld';
-/** The service keeps data, and ran on several hosts before anybody had to ask for that. */
-export const wasSpreadLabel = 'skein.was-spread';
+/** The container keeps data, and serves without a turn although nobody has asked for that. */
+export const noTurnLabel = 'skein.was-spread';
 /** The agent notes the hostname in this label, if the user has chosen one. */
 export const hostnameLabel = 'skein.hostname';
 /** The agent notes in this label which labels of the image it has left out. */
@@ -69,7 +69,7 @@ const ofAgent = [
   apartLabel,
   copyLabel,
   withheldLabel,
-  wasSpreadLabel,
+  noTurnLabel,
   userLabel,
   shortNamesLabel,
 ];

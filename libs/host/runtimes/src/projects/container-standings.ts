@@ -7,7 +7,7 @@ import {
   apartWithName,
   copyLabel,
   copyText,
-  wasSpreadLabel,
+  noTurnLabel,
   withheldLabel,
 } from '@skein/share';
 import { canonicalJson, chosenAliasesOf, dependenciesOf, givenNames, isOneOff } from '@skein/share';
@@ -88,7 +88,7 @@ export class ContainerStandings {
     const labels = {
       ...(note.isApart && { [apartLabel]: note.isNameTaken ? apartWithName : 'true' }),
       ...(turn !== undefined && { [copyLabel]: copyText({ of, turn }) }),
-      ...(note.wasSpread && { [wasSpreadLabel]: 'true' }),
+      ...(note.containerIds && note.turn === undefined && { [noTurnLabel]: 'true' }),
       ...(withheld.length > 0 && { [withheldLabel]: withheld.sort().join() }),
     };
     if (projectNameOf(container) !== undefined || keepsData !== false)
@@ -163,7 +163,6 @@ export class ContainerStandings {
       of,
       labels,
       isMeantToSpread: isDeclared || isOfSwarm || isOfDeployTool(container),
-      hasServedFreely: isDescribed && item.copy === undefined && !this.#decided.has(endpointId),
     };
     const others = namesakes.filter((other) => this.#isCopyOf(other, project));
     return { ...named, ...decideTurn(keeper, note, others, time.wallMs()) };

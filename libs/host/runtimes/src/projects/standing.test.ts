@@ -9,7 +9,6 @@ const keeper: Keeper = {
   of: 'db.shop',
   labels: {},
   isMeantToSpread: false,
-  hasServedFreely: false,
 };
 const first: Namesake = {
   host: 'h1',
@@ -24,7 +23,7 @@ const first: Namesake = {
 function outcome(own: Partial<Keeper>, other: Partial<Namesake>, note?: Partial<Note>): unknown {
   const noted = note && { isApart: false, ...note };
   const decided = decideTurn({ ...keeper, ...own }, noted, [{ ...first, ...other }], nowMs);
-  return decided.turn ?? (decided.wasSpread ? 'stays spread' : 'spread');
+  return decided.turn ?? (decided.containerIds ? 'stays spread' : 'spread');
 }
 
 it.each([
@@ -55,9 +54,10 @@ it.each<[string, Partial<Keeper>, Partial<Namesake>, Partial<Note> | undefined, 
   ['restarts as a second', {}, { isRunning: false }, { turn: 0, containerIds: ['c'] }, 0],
   ['returns after a move', {}, { isRunning: false }, { turn: 4, containerIds: ['c'] }, 0],
   ['is created again as the first', {}, {}, { turn: 6, containerIds: ['old'] }, 9],
-  ['is upgraded before the other', {}, { copy: undefined }, undefined, 'stays spread'],
-  ['is upgraded after the other', { hasServedFreely: true }, {}, undefined, 'stays spread'],
-  ['is redeployed after that', {}, { isRunning: false }, { wasSpread: true }, 'stays spread'],
+  ['has served without a turn', {}, { copy: undefined }, { containerIds: ['c'] }, 'stays spread'],
+  ['has none beside one with a turn', {}, {}, { containerIds: ['c'] }, 'stays spread'],
+  ['replaces the first without a turn', {}, { copy: undefined }, { containerIds: ['old'] }, 9],
+  ['replaces the second without a turn', {}, {}, { containerIds: ['old'] }, 0],
 ])('a copy that %s', (_, own, other, note, expected) => {
   expect(outcome(own, other, note)).toBe(expected);
 });

@@ -13,9 +13,11 @@ export const noteSchema = z.object({
   isNameTaken: z.literal(true).optional(),
   /** Absent: the service keeps no data, or is spread. */
   turn: z.int().optional(),
-  /** The containers that have had this turn. Any other has been created since. */
+  /**
+   * The containers that have had this turn. Any other has been created since. Without a turn, they
+   * keep data and are spread although nobody has asked for that, which 0.8.0 allowed.
+   */
   containerIds: z.array(z.string()).optional(),
-  wasSpread: z.literal(true).optional(),
 });
 export type Note = z.output<typeof noteSchema>;
 
@@ -65,8 +67,6 @@ export interface Keeper {
   readonly labels: NonNullable<EndpointFact['labels']>;
   /** Something besides its labels shows that its service is meant to have several hosts. */
   readonly isMeantToSpread: boolean;
-  /** It has served without a turn, as before an upgrade. */
-  readonly hasServedFreely: boolean;
 }
 
 /** A host rarely has more containers of one service, and the oldest have been removed. */
@@ -78,20 +78,19 @@ export function decideTurn(
   note: Note | undefined,
   others: readonly Namesake[],
   nowMs: number,
-): Pick<Note, 'turn' | 'containerIds' | 'wasSpread'> {
-  const { host, containerId, of, labels, hasServedFreely } = keeper;
+): Pick<Note, 'turn' | 'containerIds'> {
+  const { host, containerId, of, labels } = keeper;
   const said = spreadLabel in labels ? parseSwitch(labels[spreadLabel] ?? '') : undefined;
   if (said ?? showsWishToSpread(keeper, others)) return {};
-  const { turn, containerIds: known = [], wasSpread } = note ?? {};
+  const { turn, containerIds: known = [] } = note ?? {};
   const isKnown = known.includes(containerId);
   const containerIds = isKnown ? known : [...known, containerId].slice(-maxContainerIds);
   const own = { host, copy: { of, turn: turn ?? 0 } };
-  if (isKnown && turn !== undefined)
+  // A container that serves without a turn keeps its clients: nobody knows which copy has the data.
+  if (isKnown && turn === undefined) return { containerIds };
+  if (isKnown)
     return { turn: others.some((other) => outranks(other, own)) ? 0 : turn, containerIds };
   const running = others.filter(({ isRunning }) => isRunning);
-  const staysSpread = wasSpread && (isKnown || others.length > 0);
-  const isSpread = running.some(({ copy }) => hasServedFreely || copy === undefined);
-  if (said === undefined && (staysSpread || isSpread)) return { wasSpread: true, containerIds };
   const isServedElsewhere = running.some((other) => other.copy?.turn && outranks(other, own));
   if (isServedElsewhere) return { turn: 0, containerIds };
   // The clock only outbids a copy that this host cannot know, as that of a removed host.
