@@ -85,7 +85,7 @@ export async function startStandIns(nats: ProcessCluster, managers = ['m1']): Pr
       });
     }
     const { subnets: _asked, families: _families, vni = 1, mtu: _mtu, ...others } = spec;
-    const { allowOverlap: _overlap, needsEncryption: _needs, ...rest } = others;
+    const { allowOverlap: _overlap, ...rest } = others;
     const id = `n${networks.size + 1}`;
     const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
     const network = {

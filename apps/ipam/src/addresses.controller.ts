@@ -4,10 +4,8 @@
 import { Controller, Inject } from '@nestjs/common';
 import { AddressRouter } from '@skein/address-service';
 import {
-  actorAllocateContract,
   actorBeliefContract,
   actorCommandContract,
-  actorReleaseContract,
   actorReloadContract,
   allocateContract,
   commandContract,
@@ -45,16 +43,6 @@ export class IpamAddressesController {
   @Serve(actorCommandContract, { role: 'actor' })
   actorCommand(request: ParsedRequestOf<typeof actorCommandContract>, context: RequestContext) {
     return this.router.answerLocally(actorOf(context), request.command, context);
-  }
-
-  @Serve(actorAllocateContract, { role: 'actor' })
-  actorAllocate(request: ParsedRequestOf<typeof actorAllocateContract>, context: RequestContext) {
-    return this.router.allocate(request, context);
-  }
-
-  @Serve(actorReleaseContract, { role: 'actor' })
-  actorRelease(request: ParsedRequestOf<typeof actorReleaseContract>, context: RequestContext) {
-    return this.router.release(request, context);
   }
 
   @Serve(actorBeliefContract, { role: 'actor' })

@@ -69,4 +69,3 @@ export { KeptShare } from './kept-share';
 export { isUntouched, mergeTouched, nothingTouched, type Touched } from './touched';
 export { CommittedState } from './committed-state';
 export { hostLabel, isTrustedKey } from './host-labels';
-export * from './previous-release';

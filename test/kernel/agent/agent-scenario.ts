@@ -18,7 +18,7 @@ import {
   type ShareEndpoint,
 } from '@skein/contracts';
 import { Messenger } from '@skein/messaging';
-import { digestOf, snapshotMarks } from '@skein/share';
+import { digestOf } from '@skein/share';
 import { diff } from '../../../libs/share/test/delta';
 import packet from 'dns-packet';
 import { eventually } from '@skein/waiting';
@@ -101,8 +101,7 @@ class SimulatedRegistry {
     const revision = (this.#revision += 1);
     const digest = digestOf(share);
     this.#pushed.set(host, { revision, share });
-    if (before === undefined)
-      return this.send(host, { kind: 'snapshot', ...snapshotMarks, revision, digest, share });
+    if (before === undefined) return this.send(host, { kind: 'snapshot', revision, digest, share });
     const delta = diff(before.share, share);
     return this.send(host, { kind: 'delta', base: before.revision, revision, digest, delta });
   }

@@ -12,13 +12,6 @@ const hasBigTcp = lackingBigTcp() === null;
 const usualBytes = hasBigTcp ? 65_536 : undefined;
 const { kind } = await wireguardSupport();
 const usual = [
-  'auto-services',
-  'discovery',
-  'records',
-  'rest',
-  'resume',
-  'small-mtu',
-  'spares',
   ...featureNeeds
     .map(({ feature }) => feature)
     .filter((each) => each !== 'encryption' || kind !== 'none'),

@@ -4,7 +4,7 @@ import { planFor, planLines, type Situation } from './plan';
 import { destinationOf } from './ssh';
 import type { Machine, Path } from './survey';
 
-const version = '0.8.0';
+const version = '0.9.0';
 
 function machine(name: string, address: string, more: Partial<Machine> = {}): Machine {
   return {
@@ -62,7 +62,7 @@ function linesFor(machines: Machine[], more: Partial<Situation> = {}): string {
   return planLines(plan, version).slice(0, -1).join('; ');
 }
 
-const old = { version: '0.7.0-dev.1' };
+const old = { version: '0.8.0-dev.1' };
 const oneManager = [1, 2, 3].map((n) => member(n, 1));
 
 describe('the plan', () => {
@@ -104,7 +104,7 @@ describe('the plan', () => {
     [
       'only adds a new host',
       [member(1, 3), member(2, 3), member(3, 3), server(4)],
-      /^Install Skein 0.8.0 on h4; Add h4$/,
+      /^Install Skein 0.9.0 on h4; Add h4$/,
     ],
     [
       'upgrades the managers first, and promotes nobody',
@@ -126,9 +126,9 @@ describe('the plan', () => {
     ['another cluster', [member(1, 1), member(2, 1, {}, 'two')], {}],
     ['none of its managers is named', [member(2, 1), server(3)], {}],
     ['None of these hosts is reached', [atHome, machine('office', '192.168.2.2')], {}],
-    ['newer than 0.8.0', [member(1, 1, { version: '0.8.1' })], {}],
-    ['has Skein 0.6.0', [member(1, 1, { version: '0.6.0' })], {}],
-    ['These managers do not run Skein 0.8.0: h2, h3', [member(1, 3, old), member(4, 3, old)], {}],
+    ['newer than 0.9.0', [member(1, 1, { version: '0.9.1' })], {}],
+    ['has Skein 0.7.0', [member(1, 1, { version: '0.7.0' })], {}],
+    ['These managers do not run Skein 0.9.0: h2, h3', [member(1, 3, old), member(4, 3, old)], {}],
     ['the name of another host', [member(1, 1), server(2)], { hosts: [{ id: 'h2' }] }],
     ['Too few hosts can be managers', [server(1), server(2), atHome], { managers: 3 }],
     ['only 20 MiB free', [server(1, { freeMib: 20 })], {}],

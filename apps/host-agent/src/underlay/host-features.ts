@@ -5,7 +5,6 @@
 
 import { maxReasonLength, type Feature, type NeededFeature } from '@skein/contracts';
 import { bigTcpBytes, type KernelLimits } from '@skein/dataplane';
-import { featuresForPreviousRelease } from '@skein/share';
 import type { KernelAbilities } from './kernel-abilities';
 
 /** A device that the underlay's packets pass. */
@@ -111,5 +110,5 @@ export function hostFeatures(facts: HostFacts): Feature[] {
     ...Object.entries(others).filter(([, isOffered]) => isOffered),
     ...Object.entries(reasonsOf(facts)).filter(([, reason]) => reason === undefined),
   ];
-  return [...offered.map(([feature]) => feature as Feature), ...featuresForPreviousRelease].sort();
+  return offered.map(([feature]) => feature as Feature).sort();
 }

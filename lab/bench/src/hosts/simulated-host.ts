@@ -21,7 +21,7 @@ import { ShareController } from '../../../../apps/host-agent/src/actor/share.con
 /** One in this many hosts keeps its share and checks the digests. The shares of all hosts would not fit into one process. */
 const checkingEvery = 20;
 const bootId = 'boot-1';
-const features = ['rest'];
+const features: string[] = [];
 
 export const hostIdOf = (index: number): string => `h${index + 1}`;
 

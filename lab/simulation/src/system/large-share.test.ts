@@ -6,7 +6,7 @@ import type { Agent, ProgramRequest } from '@skein/agent';
 import { bareAgent } from '@skein/agent/test';
 import { jsonBytes, SkeinError, type Share } from '@skein/contracts';
 import { agentPrograms } from '@skein/registry';
-import { digestOf, snapshotMarks } from '@skein/share';
+import { digestOf } from '@skein/share';
 import { systemTime } from '@skein/machine';
 import { Random } from '../random';
 
@@ -41,7 +41,6 @@ const push = {
   kind: 'snapshot',
   revision: 5,
   digest: digestOf(share),
-  ...snapshotMarks,
   share,
 } as const;
 

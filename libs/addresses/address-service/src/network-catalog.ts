@@ -109,7 +109,7 @@ export class NetworkCatalog {
   }
 
   async #create(spec: NewNetwork, context: RequestContext): Promise<NetworkReply> {
-    const { name, subnets, vni, families, allowOverlap, mtu, needsEncryption: _, ...rest } = spec;
+    const { name, subnets, vni, families, allowOverlap, mtu, ...rest } = spec;
     demandSmall(spec.labels);
     const overlap = allowOverlap === true ? { allowOverlap } : {};
     const id = `n${this.randomHex()}`;

@@ -3,7 +3,7 @@
 
 import { beforeEach, describe, expect, it, jest } from '@jest/globals';
 import type { Share } from '@skein/contracts';
-import { digestOf, snapshotMarks } from '@skein/share';
+import { digestOf } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { bareAgent } from '../test/bare-agent';
 import type { Agent } from './agent';
@@ -57,7 +57,6 @@ const push = (pushed = share) => {
   const digest = digestOf(pushed);
   return agent.pushes.program({
     kind: 'snapshot',
-    ...snapshotMarks,
     revision,
     digest,
     share: pushed,
@@ -98,15 +97,6 @@ function start(): void {
 beforeEach(() => {
   start();
   agent.pushes.open();
-});
-
-it('takes no snapshot from a registry before 0.7.0, which would drop rules (P10, P13)', async () => {
-  const snapshot = { kind: 'snapshot', revision: 1, digest: digestOf(share), share } as const;
-  const pushed = agent.pushes.program({ ...snapshot, knowsPolicies: true });
-  await expect(Promise.all([pushed, pass(1)])).rejects.toMatchObject({
-    code: 'version_unsupported',
-  });
-  expect([programmed, agent.state.committed.isKnown]).toEqual([0, false]);
 });
 
 it.each(['follow', 'advance', 'program', 'refresh', 'programmed'] as const)(

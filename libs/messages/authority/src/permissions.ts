@@ -246,8 +246,8 @@ export const viewerPermissions: Permissions = {
 };
 
 /**
- * For a viewer of a cluster whose hosts are listed, as in all that earlier releases have set up. A
- * request to all services would reach hosts there, and an older registry would not hide labels.
+ * For a viewer of a cluster whose stored `nats-authority.conf` lists the hosts, as those of early
+ * releases do until their secrets are replaced. A request to all services would reach hosts there.
  */
 export const limitedViewerPermissions: Permissions = {
   ...viewerPermissions,

@@ -118,8 +118,6 @@ export const addDeviceContract = registryContract('add-device', {
     device: deviceViewSchema,
     settings: deviceSettingsSchema,
     isNew: z.boolean(),
-    /** Never set. It stays because the published schema has it. */
-    olderHosts: z.array(z.string()).optional(),
     ...programmed,
   }),
   idempotent: true,

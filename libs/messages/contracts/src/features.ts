@@ -8,7 +8,6 @@ import {
   hasPolicy,
   hasServiceAddresses,
   usesTunnel,
-  type featuresForPreviousRelease,
   type HostOptions,
 } from '@skein/share';
 import type { HostRecord, NetworkRecord } from './state';
@@ -127,7 +126,6 @@ export type NeededFeature = (typeof featureNeeds)[number]['feature'];
  */
 export type Feature =
   | NeededFeature
-  | (typeof featuresForPreviousRelease)[number]
   | 'big-tcp'
   | 'big-tcp-capable'
   | 'fast-path'

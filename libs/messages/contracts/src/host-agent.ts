@@ -1,9 +1,9 @@
 // Requests to the agent of one host, each on a subject of that host.
 
 import * as z from 'zod';
-import { snapshotMarksShape } from '@skein/share';
 import { agentContract } from './contract';
 import { agentFaultSchema } from './faults';
+import { snapshotMarksShape } from './host-protocol';
 import { idSchema, revisionSchema } from './names';
 import { page } from './page';
 import { triedWaySchema } from './reachability';

@@ -5,12 +5,22 @@
 // would drop the fields that it does not know, and with them encryption, rules or egress routes.
 
 import { SkeinError } from '@skein/errors';
+import * as z from 'zod';
 
 /** Each release raises it by one. */
-export const hostProtocolVersion = 7;
+export const hostProtocolVersion = 8;
 
 /** The previous release. Older peers are refused. */
-export const oldestSupported = { protocolVersion: 6, release: '0.7.0' } as const;
+export const oldestSupported = { protocolVersion: 7, release: '0.8.0' } as const;
+
+/** An agent of 0.8.0 refuses a snapshot without this mark. It goes with the next release. */
+export const snapshotMark = { knowsEgress: true } as const;
+
+/** A registry of 0.8.0 sends both marks. An agent of this release ignores them. */
+export const snapshotMarksShape = {
+  knowsPolicies: z.literal(true).optional(),
+  knowsEgress: z.literal(true).optional(),
+};
 
 export interface Peer {
   /** Absent: the peer is too old to tell it. */

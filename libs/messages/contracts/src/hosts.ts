@@ -37,10 +37,6 @@ const shownRecordSchema = hostRecordSchema.omit({ movedDevices: true });
 
 export const hostViewSchema = shownRecordSchema.extend({
   revision: revisionSchema,
-  /** Never set. It stays because the published schema has it. */
-  areFeaturesAssumed: z.literal(true).optional(),
-  /** The same holds for this field. */
-  replacedContainers: z.array(z.string()).optional(),
   /** The store revision that its agent last reported as programmed. */
   programmed: revisionSchema,
   networks: z.int(),

@@ -1,7 +1,7 @@
 // Requests to `ipam`: create and delete networks and subnets; allocate, release and audit addresses.
 
 import * as z from 'zod';
-import { previousCreationShape, sharedOptionsShape, type Held } from '@skein/share';
+import { sharedOptionsShape, type Held } from '@skein/share';
 import { ipamContract } from './contract';
 import { withMaxEntries } from './maximums';
 import {
@@ -54,7 +54,7 @@ const networkReplySchema = z.object({ network: networkRecordSchema, revision: re
 
 export const createNetworkContract = ipamContract('create-network', {
   description: 'Creates a network: chooses id, VNI and, if none are given, a subnet.',
-  request: networkSpecSchema.extend(previousCreationShape),
+  request: networkSpecSchema,
   reply: networkReplySchema,
   idempotent: false,
 });

@@ -1,17 +1,11 @@
 // Commands to the actor of a network, and the requests that `ipam` passes on to it.
 
 import * as z from 'zod';
-import { forwardedByPreviousRelease, maxSpares } from '@skein/share';
+import { maxSpares } from '@skein/share';
 import { actorContract, defineContract, ipamContract } from './contract';
 import { eachOf } from './each-contract';
 import { requestKeySchema } from './idempotency';
-import {
-  allocateContract,
-  allocationRequestSchema,
-  allocationSchema,
-  maxBatch,
-  releaseContract,
-} from './ipam';
+import { allocationRequestSchema, allocationSchema, maxBatch } from './ipam';
 import {
   addressSchema,
   endpointNameSchema,
@@ -187,8 +181,6 @@ export const actorCommandContract = defineContract({
   description: 'Like `command` of `ipam`. Answered by the replica that runs the actor.',
   perInstance: true,
 });
-export const actorAllocateContract = defineContract(forwardedByPreviousRelease(allocateContract));
-export const actorReleaseContract = defineContract(forwardedByPreviousRelease(releaseContract));
 
 export const actorBeliefContract = actorContract('belief', {
   description:

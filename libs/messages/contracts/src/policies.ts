@@ -79,8 +79,6 @@ export const changePolicyContract = registryContract('change-policy', {
     added: z.array(ruleTextSchema),
     removed: z.array(ruleTextSchema),
     ruleCount: z.int(),
-    /** Never set. It stays because the published schema has it. */
-    olderHosts: z.array(z.string()).optional(),
     /** In a dry run: the flows that have passed lately, and that `deny` would refuse with these rules. */
     refused: flowListSchema.optional(),
     /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */

@@ -142,7 +142,7 @@ export interface PostBodies {
   '/v1/hosts/{host}:start-relay': Record<string, never>;
   '/v1/hosts/{host}:stop-relay': Record<string, never>;
   '/v1/hosts/{host}:undrain': Record<string, never>;
-  '/v1/networks': Omit<RequestOf<typeof contracts.createNetworkContract>, 'needsEncryption'>;
+  '/v1/networks': RequestOf<typeof contracts.createNetworkContract>;
   '/v1/networks/{network}/endpoints': RequestOf<
     typeof contracts.createEndpointsContract
   >['endpoints'][number];

@@ -6,12 +6,13 @@ import {
   leavesOpen,
   programContract,
   SkeinError,
+  snapshotMark,
   withRetry,
   type ReplyOf,
   type RequestOf,
 } from '@skein/contracts';
 import type { Messenger, OnBehalfOf } from '@skein/messaging';
-import { addChange, changesIn, emptyDelta, snapshotMarks, type ShareDelta } from '@skein/share';
+import { addChange, changesIn, emptyDelta, type ShareDelta } from '@skein/share';
 import { elapsed, type Time } from '@skein/basics';
 import type { Fence } from '../ports';
 
@@ -123,7 +124,7 @@ function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
     bytes += size;
   }
   const { fencing, revision, digest } = push;
-  const base = push.kind === 'delta' ? { base: push.base } : snapshotMarks;
+  const base = push.kind === 'delta' ? { base: push.base } : snapshotMark;
   return deltas.map((delta, at) => ({
     kind: 'part',
     ...base,

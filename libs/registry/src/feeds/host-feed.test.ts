@@ -159,6 +159,13 @@ describe('feed of a new registry', () => {
       expect(requests.map(({ kind }) => kind)).toEqual(['snapshot']);
     }
   });
+
+  it('marks a snapshot, as an agent of 0.8.0 demands', () => {
+    const stage = takenOver();
+    stage.attach('e1');
+    stage.fire();
+    expect(stage.requests).toMatchObject([{ kind: 'snapshot', knowsEgress: true }]);
+  });
 });
 
 describe('feed of a host', () => {

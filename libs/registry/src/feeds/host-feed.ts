@@ -6,16 +6,11 @@ import {
   isTooOld,
   maxListedFaults,
   SkeinError,
+  snapshotMark,
   type AgentFault,
 } from '@skein/contracts';
 import { onBehalfOf, type Logger, type OnBehalfOf } from '@skein/messaging';
-import {
-  isUntouched,
-  mergeTouched,
-  nothingTouched,
-  snapshotMarks,
-  type Touched,
-} from '@skein/share';
+import { isUntouched, mergeTouched, nothingTouched, type Touched } from '@skein/share';
 import type { Time } from '@skein/basics';
 import { textOf } from '@skein/problems';
 import { RevisionWaiters } from '../state/revision-waiters';
@@ -246,7 +241,7 @@ export class HostFeed {
     const { revision, state } = view;
     const digest = state.digestOf(hostId);
     if (this.#base === null) {
-      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...snapshotMarks };
+      return { kind: 'snapshot', revision, digest, share: state.shareOf(hostId), ...snapshotMark };
     }
     const delta = state.deltaOf(hostId, this.#pending);
     return { kind: 'delta', base: this.#base.revision, revision, digest, delta };

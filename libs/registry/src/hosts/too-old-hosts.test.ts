@@ -1,4 +1,4 @@
-// A host of 0.6.0 that has registered at an earlier registry, and so is in the store (P9, P10,
+// A host of 0.7.0 that has registered at an earlier registry, and so is in the store (P9, P10,
 // P13).
 
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
@@ -8,9 +8,9 @@ import { context, features, World } from '../../test/world';
 
 const refusal = {
   code: 'version_unsupported',
-  message: expect.stringMatching(/^Host h2 .* upgrade it to 0\.7\.0 first/),
+  message: expect.stringMatching(/^Host h2 .* upgrade it to 0\.8\.0 first/),
 };
-const old = { features, version: '0.6.0', protocolVersion: 5 };
+const old = { features, version: '0.7.0', protocolVersion: 6 };
 
 let world: World;
 
@@ -37,12 +37,12 @@ it('is refused with the step to take, whether it registers or sends a heartbeat'
   await expect(world.host('h2', old)).rejects.toMatchObject(refusal);
   const state = { programmed: 1, digest: '', repairs: {}, opinions: [] };
   const heartbeat = { host: 'h2', bootId: 'boot-1', ...state, ...old };
-  expect(() => world.domain.registry.heartbeat(heartbeat)).toThrow(/upgrade it to 0\.7\.0/);
+  expect(() => world.domain.registry.heartbeat(heartbeat)).toThrow(/upgrade it to 0\.8\.0/);
 });
 
 it('is not added if it is new, while a host of the previous release is', async () => {
   await expect(world.host('h3', old)).rejects.toMatchObject({ code: refusal.code });
-  await world.host('h4', { protocolVersion: 6 });
+  await world.host('h4', { protocolVersion: 7 });
   expect(world.view.state.hosts().map(({ id }) => id)).toEqual(['h1', 'h2', 'h4']);
 });
 
@@ -61,7 +61,7 @@ it('gets no new endpoints', async () => {
 
 it('gets no spares', async () => {
   await world.network('n2', 'jobs', { vni: 101, spares: 1 });
-  await store({ protocolVersion: 6 });
+  await store({ protocolVersion: 7 });
   for (const host of ['h1', 'h2']) {
     const own = { network: 'jobs', host, endpointId: `job-${host}`, waitMs: 0 };
     await world.domain.ownEndpoints.attach({ ...own, engine: 'docker' }, context());
@@ -88,18 +88,18 @@ it.each(['up', 'down'])(
   async (state) => {
     await store({ state });
     expect(await world.problems('host_too_old')).toMatchObject([
-      { severity: 'broken', detail: expect.stringContaining('upgrade it to 0.7.0 first') },
+      { severity: 'broken', detail: expect.stringContaining('upgrade it to 0.8.0 first') },
     ]);
   },
 );
 
 it('is not advised to skip a release', async () => {
-  await world.host('h1', { features, version: '0.8.0' });
+  await world.host('h1', { features, version: '0.9.0' });
   expect(await world.problems('versions_differ')).toEqual([]);
 });
 
 it('gets its share after its upgrade', async () => {
   await world.attach('web', 'h1');
-  await world.host('h2', { features, protocolVersion: 6 });
+  await world.host('h2', { features, protocolVersion: 7 });
   expect(world.agent('h2').kept.digest).toBe(world.view.state.digestOf('h2'));
 });

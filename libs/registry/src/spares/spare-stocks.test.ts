@@ -8,7 +8,6 @@ import { context, World } from '../../test/world';
 
 const network = 'web';
 const subnets = [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1', reserved: {} }];
-const features = ['resume', 'spares'];
 let world: World;
 
 const start = (host: string, endpointId: string) =>
@@ -39,7 +38,7 @@ afterEach(() => world.close());
 it('a /24 on 50 hosts takes 253 containers, and a stopped one gives way last', async () => {
   await world.network('n1', network, { subnets, spares: 4 });
   for (let number = 1; number <= 50; number += 1) {
-    await world.host(`h${number}`, { features });
+    await world.host(`h${number}`);
     await start(`h${number}`, `first-${number}`);
   }
   await world.stop('first-1');
@@ -59,7 +58,7 @@ it('a /24 on 50 hosts takes 253 containers, and a stopped one gives way last', a
 
 it('only hosts whose runtime uses the network have spares, until `compose down`', async () => {
   await world.network('n1', network, { spares: 1, labels: { [dockerNetworkLabel]: 'web' } });
-  for (const id of ['h1', 'h2']) await world.host(id, { features });
+  for (const id of ['h1', 'h2']) await world.host(id);
   await world.store.put({ key: keys.usedNetworks('h1'), value: '["n1"]' });
   await Promise.all([start('h1', 'job'), world.attach(network, 'h2')]);
   await refill();
@@ -93,8 +92,8 @@ describe('a host without containers', () => {
 
   beforeEach(async () => {
     await world.network('n1', network, { spares: 2 });
-    await world.host('h1', { features, underlayMtu: 1_400 });
-    await world.host('h2', { features });
+    await world.host('h1', { underlayMtu: 1_400 });
+    await world.host('h2');
     await world.attach(network, 'h2');
   });
 

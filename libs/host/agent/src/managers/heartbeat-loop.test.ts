@@ -170,14 +170,14 @@ describe('heartbeat loop', () => {
   });
 
   it.each<[string, Answer[]]>([
-    ['its registration', [{ ...welcome, protocolVersion: 5 }]],
-    ['a heartbeat', [welcome, { registerAgain: false, protocolVersion: 5, leaseMs: 5_000 }]],
+    ['its registration', [{ ...welcome, protocolVersion: 6 }]],
+    ['a heartbeat', [welcome, { registerAgain: false, protocolVersion: 6, leaseMs: 5_000 }]],
     ['a refused field', [welcome, new SkeinError('invalid_request', 'problems: unknown field')]],
   ])('waits for the upgrade if %s shows that the registry is too old', async (_, given) => {
     answers = [...given, welcome];
     while (answers.length > 1) await next();
     expect(heartbeats.trouble).toMatch(
-      /upgrade all managers to 0\.7\.0 first.*version_unsupported/,
+      /upgrade all managers to 0\.8\.0 first.*version_unsupported/,
     );
     expect([dismissed, leases, refusesPushes]).toEqual([[], [], true]);
     await next();
@@ -185,7 +185,7 @@ describe('heartbeat loop', () => {
   });
 
   it('works with a registry of the previous release', async () => {
-    answers = [{ ...welcome, protocolVersion: 6 }, { protocolVersion: 6 }];
+    answers = [{ ...welcome, protocolVersion: 7 }, { protocolVersion: 7 }];
     for (let step = 0; step < 2; step += 1) await next();
     expect([heartbeats.trouble, refusesPushes]).toEqual([undefined, false]);
   });

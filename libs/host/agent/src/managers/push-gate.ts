@@ -1,8 +1,8 @@
 // Decides which pushes of the registry reach the mailbox, and joins those that were split.
 
 import { Waiters } from '@skein/basics';
-import { managersTooOld, SkeinError, type Share } from '@skein/contracts';
-import { digestOf, lacksSnapshotMarks } from '@skein/share';
+import { SkeinError, type Share } from '@skein/contracts';
+import { digestOf } from '@skein/share';
 import type { Needs } from '../needs';
 import { PushParts } from '../share/share-intake';
 import type { ProgramReply, ProgramRequest, Push } from '../share/share-intake';
@@ -62,8 +62,6 @@ export class PushGate {
     if (this.#refusal !== undefined) throw this.#refusal;
     if (!this.#isRegistered)
       throw new SkeinError('unavailable', 'The agent has not registered yet');
-    // A registry that has just taken over may push before a heartbeat has asked for its version.
-    if (lacksSnapshotMarks(request)) throw managersTooOld();
     const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
     if (push === null) return status.reply({ snapshotWanted: true });
     return typeof push === 'number' ? status.reply({ partsHeld: push }) : this.#post(push);
