@@ -251,3 +251,27 @@ it('gives a container its address again after Docker has given up a start withou
   await cluster.finish(engine.start(db));
   expect(addressesOf(db.run)).toEqual(addresses);
 });
+
+// Docker 26 does not say which of the two asks. So the host asks a manager for new addresses.
+it.each([
+  ['has granted them new addresses, and waits for another host', natsName, 'h1'],
+  ['has granted them new addresses, which their host has not heard', natsName, 'h2'],
+  ['has not got their requests', 'h2', natsName],
+])('restarts two containers at once if the manager fails when it %s', async (_, from, to) => {
+  const { engine } = worker;
+  const containers = [db, await cluster.run(worker, { name: 'web' })];
+  await cluster.wait(2_000);
+  for (const container of containers) await cluster.finish(engine.stop(container));
+  await cluster.wait(2_000);
+  cluster.nats.network.cut(from, to);
+  const starts = Promise.all(containers.map((container) => engine.start(container)));
+  cluster.simulation.ran();
+  await cluster.wait(1_000);
+  expect(containers.filter(({ run }) => run)).toEqual([]);
+  cluster.turnManagersOff();
+  cluster.nats.network.heal(from, to);
+  await cluster.finish(starts);
+  expect(containers.map(({ error }) => error)).toEqual(['', '']);
+  await cluster.endOutage();
+  expect(unreachable()).toEqual([]);
+});

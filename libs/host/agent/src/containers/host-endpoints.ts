@@ -27,7 +27,7 @@ import {
 } from '@skein/uses';
 import * as z from 'zod';
 import type { HostStatus } from '../managers/host-status';
-import { keyOf, type CurrentShare } from '../share/current-share';
+import { isFenced, keyOf, type CurrentShare } from '../share/current-share';
 import {
   ClusterAccess,
   answerMs,
@@ -82,7 +82,11 @@ export const repeatedStartText =
   'Skein starts this container in a moment, when Docker can tell which addresses are its own';
 
 /** The store may have given other addresses to this id, so the attach needs a new one. */
-export class UsedIdError extends Error {}
+export class UsedIdError extends SkeinError {
+  constructor() {
+    super('unavailable', 'The start of this container was interrupted: start it again');
+  }
+}
 
 export class HostEndpoints {
   /** The hosts that this host does not reach. */
@@ -221,7 +225,13 @@ export class HostEndpoints {
     if (choice.kind === 'ask') {
       await Promise.all(choice.released.map((use) => reports.settled(use, registryTimeoutMs)));
       const abandon = (): void => void this.tryDetach(id, request.network);
-      return this.attaches.attach(request, choice.preferred, limit, abandon);
+      try {
+        return await this.attaches.attach(request, choice.preferred, limit, abandon);
+      } catch (thrown) {
+        // Invariant (P12): if the manager has failed meanwhile, the host's own addresses may do.
+        const needsManager = ['ask', 'refuse'].includes(choose().kind);
+        throw needsManager || !mayPass(SkeinError.from(thrown)) ? thrown : new UsedIdError();
+      }
     }
     if (choice.kind === 'repeat') throw new SkeinError('unavailable', repeatedStartText);
     if (!('use' in choice)) throw newContainerRefused();
@@ -290,20 +300,34 @@ export class HostEndpoints {
    * rejects, the endpoint stays attached.
    */
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { own, status } = this.options;
+    const { own } = this.options;
     const { endpointId: id, containers = [], isGuess, addresses } = request;
     await this.#demandShareFor(id, limit);
     const known = own.find(id);
     // The attach of a new container has an answer. Without one, the host has given the addresses.
     if (known !== undefined && !this.attaches.has(id)) {
       await this.#reachHosts(id, limit, (whileUp) => this.attaches.waitForHosts(request, whileUp));
-      own.apply(this.#demandRunning(id), { kind: 'plugged' });
-      const fault = status.faults.find(({ endpointId }) => endpointId === id);
-      if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
-    } else await this.attaches.waitForHosts(request, limit);
+      this.#demandPlugged(id);
+    } else await this.#waitForNewGrant(request, limit);
     const [container] = containers;
     if (container !== undefined && isGuess !== true)
       this.name(id, { ...container, isFixed: addresses !== undefined });
+  }
+
+  /**
+   * Only the registry can tell other hosts of a new grant, so this waits through a failover (P6).
+   * Invariant (P12): after that, a grant that this host has is enough for the container to start.
+   */
+  async #waitForNewGrant(request: AttachRequest, limit: TimeLimit): Promise<void> {
+    try {
+      await this.attaches.waitForHosts(request, limit);
+    } catch (thrown) {
+      const use = this.options.own.running(request.endpointId);
+      if (use === undefined || isFenced(this.side.share(), use.networkId)) throw thrown;
+      if (!isForLackOfManager(thrown, this.#whileManagerAnswers(limit))) throw thrown;
+      await this.#tellHosts(use.networkId);
+      this.#demandPlugged(use.id);
+    }
   }
 
   /**
@@ -315,12 +339,12 @@ export class HostEndpoints {
     limit: TimeLimit,
     byRegistry: (limit: TimeLimit) => Promise<unknown>,
   ): Promise<void> {
-    const { own, reports, waiters, mailbox, exchange } = this.options;
+    const { own, reports, waiters } = this.options;
     const known = this.#demandRunning(id);
     await reports.settled(known, storeWaitMs);
     this.#demandRunning(id);
     if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
-      const whileUp = { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
+      const whileUp = this.#whileManagerAnswers(limit);
       // A request to a lost manager ends only with its timeout, which the runtime cannot spare.
       const lost = waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
       const answered = byRegistry(whileUp).then(() => false);
@@ -329,11 +353,29 @@ export class HostEndpoints {
         if (!isLost) return void (await answered);
       } catch (thrown) {
         // A manager that is lost or too slow does not keep the container from starting.
-        if (whileUp.remainingMs() >= lastTryMs || !mayPass(SkeinError.from(thrown))) throw thrown;
+        if (!isForLackOfManager(thrown, whileUp)) throw thrown;
       }
     }
+    await this.#tellHosts(known.networkId);
+  }
+
+  #whileManagerAnswers(limit: TimeLimit): TimeLimit {
+    return { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
+  }
+
+  /** Programs this host, and waits until the other hosts have programmed its statement. */
+  async #tellHosts(networkId: string): Promise<void> {
+    const { mailbox, exchange } = this.options;
     await mailbox.program();
-    await exchange.told(known.networkId, peersWaitMs);
+    await exchange.told(networkId, peersWaitMs);
+  }
+
+  /** Notes that the start has ended. Throws the kernel's reason if the interface is missing. */
+  #demandPlugged(id: string): void {
+    const { own, status } = this.options;
+    own.apply(this.#demandRunning(id), { kind: 'plugged' });
+    const fault = status.faults.find(({ endpointId }) => endpointId === id);
+    if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
   }
 
   /** Throws the registry's reason if it has refused the start. */
@@ -497,4 +539,9 @@ export class HostEndpoints {
       return false;
     }
   }
+}
+
+/** Whether a request has failed only because the managers are lost, or too slow for `limit`. */
+function isForLackOfManager(thrown: unknown, limit: TimeLimit): boolean {
+  return limit.remainingMs() < lastTryMs && mayPass(SkeinError.from(thrown));
 }
