@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, it } from '@jest/globals';
+import { beforeEach, describe, expect, it, jest } from '@jest/globals';
+import { UsedIdError } from '@skein/agent';
 import { withGivenRegistry } from '@skein/agent/test';
 import { attachOwnContract, describeOwnContract, SkeinError } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
@@ -107,6 +108,15 @@ describe('an attach that an earlier run of the agent has begun', () => {
     host.link.update(false);
     await expect(interfaces.demandRepeatable(spec)).rejects.toMatchObject({ code: 'unavailable' });
   });
+});
+
+it('attaches under another id if a lost manager may have used the first one (P12)', async () => {
+  const attach = jest.spyOn(host.endpoints, 'attach').mockRejectedValueOnce(new UsedIdError());
+  await interfaces.attach(spec, '1', wanted);
+  const [firstId, secondId] = attach.mock.calls.map(([{ endpointId }]) => endpointId);
+  expect(secondId).not.toBe(firstId);
+  expect(endpoints).toMatchObject([{ id: secondId }]);
+  expect(described).toMatchObject([{ endpointId: secondId, name: 'db' }]);
 });
 
 it('shares its names if one is taken, under another id, and leaves out those that cannot be resolved', async () => {

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import {
   noLimit,
+  UsedIdError,
   type AttachRequest,
   type CommittedEndpoint,
   type KnownContainer,
@@ -232,7 +233,8 @@ export class ContainerInterfaces {
       const endpoint = await (isUnnamed
         ? ask({ endpointId: ids.unnamed })
         : ask({ endpointId: ids.named, ...usableNames(unclaimed) }).catch((thrown: unknown) => {
-            if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
+            const isNameTaken = SkeinError.from(thrown).code === 'endpoint_name_taken';
+            if (!isNameTaken && !(thrown instanceof UsedIdError)) throw thrown;
             return ask({ endpointId: ids.unnamed });
           }));
       if (endpoint.id === ids.unnamed) await this.#shareNames(unclaimed, ids.unnamed);
