@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it } from '@jest/globals';
 import { drainHostContract, updateNetworkContract } from '@skein/contracts';
+import { bare } from '../system/committed';
 import { lostBetween, pluggedOn } from '../system/reach';
 import { natsName } from '../system/simulated-nats';
 import { addressesOf, type Container } from './docker/container';
@@ -274,4 +275,31 @@ it.each([
   expect(containers.map(({ error }) => error)).toEqual(['', '']);
   await cluster.endOutage();
   expect(unreachable()).toEqual([]);
+});
+
+it('still reaches a restarted container when it learns late of the grant of its address', async () => {
+  const { network } = cluster.nats;
+  const cutOff = (host: string, change: 'cut' | 'heal'): void => {
+    network[change](host, natsName);
+    network[change](natsName, host);
+  };
+  for (const host of cluster.hosts.values())
+    await cluster.run(host, { name: `on-${host.id}`, networkId: 'n2' });
+  const former = await cluster.run(worker, { name: 'former', networkId: 'n2' });
+  const [address = ''] = addressesOf(former.run).map(bare);
+  await cluster.wait(2_000);
+  cutOff('h1', 'cut');
+  await cluster.finish(worker.engine.remove(former));
+  await cluster.wait();
+  const next = await cluster.run(worker, { name: 'next', networkId: 'n2', address });
+  await cluster.wait();
+  cutOff('h2', 'cut');
+  await cluster.finish(worker.engine.restart(next));
+  await cluster.wait(20_000);
+  expect(unreachable()).toEqual([]);
+  cutOff('h1', 'heal');
+  for (let waitedMs = 0; waitedMs < 15_000; waitedMs += 100) {
+    await cluster.wait(100);
+    expect(unreachable()).toEqual([]);
+  }
 });

@@ -34,11 +34,24 @@ function remove(world: World): void {
   calm(world);
 }
 
+/** Only host 0 and the store learn of it. */
+function removeUnheard(world: World): void {
+  world.stop(0, 0);
+  world.input(0, 0, { kind: 'release' });
+  for (const message of world.messages) world.report(message);
+  world.push(0);
+  world.messages = [];
+}
+
 it.each<[string, ((world: World) => unknown)[]]>([
   ['a restart that nobody has heard of', [restart]],
   ['a restart since the backup', [restart, calm]],
   ['a removal since the backup', [remove]],
   ['a new grant to the same host', [remove, (world) => world.attach(0, 0), calm]],
+  [
+    'a new grant that the other host has missed',
+    [removeUnheard, (world) => world.attach(0, 0), restart],
+  ],
   ['a new grant to the other host', [remove, (world) => world.attach(1, 0), calm]],
 ])(`keeps the promises in every order of ${depth} events after %s`, (_, steps) => {
   const world = backup();

@@ -12,5 +12,5 @@ export { chooseAddresses, hasRun, idleUses } from './choice';
 export type { Choice, Situation, Starting } from './choice';
 export { isGivenUp, isGuessed, isOfOne, keptAs } from './container-use';
 export type { Container, ContainerUse } from './container-use';
-export { isWritten, outranks, stampUnder } from './order';
+export { isWritten, outranks, stampsToTell, toldStampUnder, type ToldStamps } from './order';
 export { judgeEntry, judgeReport } from './readers';

@@ -17,6 +17,28 @@ export function stampUnder(grant: string | undefined, stamp: Stamp): Stamp {
   return { grant, version: stamp.version, writer };
 }
 
+/** The stamps of an entry in a statement. */
+export interface ToldStamps {
+  /** Under the grant that the receiver has named. */
+  readonly stamp: Stamp;
+  /** Under the grant that the sender knows, if that is another one. */
+  readonly ownStamp?: Stamp | undefined;
+}
+
+/** Returns the stamps with which a use is told to a host that has named this grant. */
+export function stampsToTell(grant: string | undefined, stamp: Stamp): ToldStamps {
+  const told = stampUnder(grant, stamp);
+  return told === stamp ? { stamp } : { stamp: told, ownStamp: stamp };
+}
+
+/**
+ * Returns the stamp that counts for a receiver whose share has this grant. Invariant (P4): a host
+ * that learns late of the sender's grant keeps the use, since the store may have an older one.
+ */
+export function toldStampUnder(grant: string, { stamp, ownStamp }: ToldStamps): Stamp {
+  return ownStamp?.grant === grant ? ownStamp : stamp;
+}
+
 /**
  * Whether the host has written this version. Invariant (P6): version 0 is the store's, and may be
  * on its way to the host. So the host must not answer an objection to it with an earlier use.

@@ -144,8 +144,9 @@ export function setbackBetween(before: World, after: World): string | undefined 
     const isStored = ({ store }: World): boolean =>
       store[at]?.id === containers[at] && store[at]?.state === 'attached';
     const isSeen = (world: World): boolean => world.view(otherThan(host), at) === containers[at];
+    const isGranted = after.hosts[otherThan(host)].share[at]?.host === host;
     // After a boot, a version that was lost with the disk can win until the host outbids it.
-    const isHidden = boot === 0 && isSeen(before) && !isSeen(after);
+    const isHidden = boot === 0 && isGranted && isSeen(before) && !isSeen(after);
     return containers[at] !== undefined && (isHidden || (isStored(before) && !isStored(after)));
   });
   return isSetBack ? 'P4: a late message has hidden a running container' : undefined;

@@ -10,10 +10,11 @@ import {
   judgeReport,
   mayRevoke,
   outranks,
-  stampUnder,
+  stampsToTell,
   step,
+  toldStampUnder,
 } from '../src';
-import type { AddressState, Input, Use } from '../src';
+import type { AddressState, Input, ToldStamps, Use } from '../src';
 import { choose, containerOf } from './starts';
 
 /** The number of a host or of an address. */
@@ -21,6 +22,7 @@ export type Index = 0 | 1;
 export const both: readonly Index[] = [0, 1];
 export const otherThan = (host: Index): Index => (host === 0 ? 1 : 0);
 type ByAddress<Value> = readonly (Value | undefined)[];
+type Entry = Use & ToldStamps;
 
 /** A `detached` address is in no share, and stays with its host until that has unplugged it. */
 export interface Row {
@@ -35,13 +37,13 @@ export interface Row {
 export interface Disk {
   readonly share: ByAddress<Row>;
   readonly uses: ByAddress<Use>;
-  readonly heard: ByAddress<Use>;
+  readonly heard: ByAddress<Entry>;
 }
 
 export interface Host {
   readonly share: ByAddress<Row>;
   readonly states: ByAddress<AddressState<Use>>;
-  readonly heard: ByAddress<Use>;
+  readonly heard: ByAddress<Entry>;
   /** The grants that the other host has named in its objections. */
   readonly peerGrants: ByAddress<string>;
   /** What a power cut leaves. */
@@ -82,6 +84,10 @@ const newHost: Host = {
 
 function put<Value>(list: ByAddress<Value>, at: Index, value: Value | undefined): ByAddress<Value> {
   return at === 0 ? [value, list[1]] : [list[0], value];
+}
+
+function isNewerThan({ stamp }: Row, entry: Entry): boolean {
+  return outranks(toldStampUnder(stamp.grant, entry), stamp);
 }
 
 export class World {
@@ -221,17 +227,17 @@ export class World {
   }
 
   /** The other host gets an entry about the address, or a statement without one. */
-  tell(from: Index, address: Index, told: Use | undefined): Stamp | undefined {
+  tell(from: Index, address: Index, told: Entry | undefined): Stamp | undefined {
     const to = otherThan(from);
     const { share, heard } = this.hosts[to];
     const row = share[address];
     if (row?.host !== from) return undefined;
-    const stamp = heard[address]?.stamp ?? row.stamp;
-    const verdict = judgeEntry(told?.stamp, {
+    const stamp = toldStampUnder(row.stamp.grant, heard[address] ?? row);
+    const verdict = judgeEntry(told && toldStampUnder(row.stamp.grant, told), {
       stamp,
       isRunning: this.view(to, address) !== undefined,
     });
-    if (verdict === 'take' && told && outranks(told.stamp, row.stamp))
+    if (verdict === 'take' && told && isNewerThan(row, told))
       this.#change(to, { heard: put(heard, address, told) });
     return verdict === 'object' ? stamp : undefined;
   }
@@ -242,7 +248,7 @@ export class World {
       const { states, peerGrants } = this.hosts[from];
       const { use, grant } = states[address] ?? {};
       const named = peerGrants[address] ?? (grant && use?.stamp.grant);
-      const told = use && named ? { ...use, stamp: stampUnder(named, use.stamp) } : undefined;
+      const told = use && named ? { ...use, ...stampsToTell(named, use.stamp) } : undefined;
       const stamp = this.tell(from, address, told);
       if (stamp === undefined) continue;
       this.#change(from, {
@@ -320,10 +326,7 @@ export class World {
     for (const address of both) {
       const { share, heard } = this.hosts[host];
       const row = share[address];
-      if (
-        heard[address] &&
-        !(row && row.host !== host && outranks(heard[address].stamp, row.stamp))
-      )
+      if (heard[address] && !(row && row.host !== host && isNewerThan(row, heard[address])))
         this.#change(host, { heard: put(heard, address, undefined) });
       if (row?.host !== host) this.input(host, address, { kind: 'revoked' });
       else {

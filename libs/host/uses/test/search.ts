@@ -54,8 +54,8 @@ function* eventsIn({ hosts, store, messages }: World, backup: World): Generator<
       if (store[at]?.host === host && store[at].state === 'attached')
         yield [`an operator detaches ${place}`, (world) => world.detach(at)];
     }
-    yield [`push to host ${host}`, (world) => world.push(host)];
-    if (latePush) yield [`late push to host ${host}`, (world) => world.push(host, latePush)];
+    yield [`push to host ${host}`, (world) => world.push(host), true];
+    if (latePush) yield [`late push to host ${host}`, (world) => world.push(host, latePush), true];
     else yield [`delay a push to host ${host}`, (world) => world.delayPush(host)];
     yield [`statement of host ${host}`, (world) => world.exchange(host)];
     yield [`crash of agent ${host}`, (world) => world.crashAgent(host)];

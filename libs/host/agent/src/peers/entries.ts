@@ -1,7 +1,7 @@
 // What this host's statement tells one other host. Pure.
 
 import { withoutPrefix } from '@skein/ip';
-import { stampUnder } from '@skein/uses';
+import { stampsToTell } from '@skein/uses';
 import { keyOf } from '../share/current-share';
 import { newerUseOf } from '../share/own-items';
 import type { OwnUses } from '../share/own-uses';
@@ -24,11 +24,11 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
     const address = withoutPrefix(use.addresses[0] ?? '');
     const stored = own.stored(key);
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
-    const stamp = stampUnder(grants.get(address), use.stamp);
+    const stamps = stampsToTell(grants.get(address), use.stamp);
     const { endpoint, services, checks, labels } =
       (stored && newerUseOf(use, stored, committed)) ?? {};
     return [
-      { address, stamp, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
+      { address, ...stamps, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
     ];
   });
   return isEntry ? publishedEntries(entries, receiver, committed) : entries;
@@ -47,14 +47,14 @@ function publishedEntries(
   const backends = published.flatMap((service) => service.backends);
   const known = new Set([...grants.keys(), ...backends.map(({ addresses }) => addresses[0])]);
   return entries.flatMap(
-    ({ address, stamp, endpoint, services: all = [], checks, labels }): Entry[] => {
+    ({ address, stamp, ownStamp, endpoint, services: all = [], checks, labels }): Entry[] => {
       const services = all.filter((name) => names.has(name));
       if (endpoint === undefined || services.length === 0)
-        return known.has(address) ? [{ address, stamp }] : [];
+        return known.has(address) ? [{ address, stamp, ownStamp }] : [];
       const { id, host, mac, addresses, selectors, unready } = endpoint;
       const backend = { id, networkId, host, mac, addresses, selectors, unready };
       const nameless = { ...backend, name: 'backend', aliases: [] };
-      return [{ address, stamp, services, checks, labels, endpoint: nameless }];
+      return [{ address, stamp, ownStamp, services, checks, labels, endpoint: nameless }];
     },
   );
 }

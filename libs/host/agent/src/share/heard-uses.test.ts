@@ -96,6 +96,15 @@ it.each<[string, ShareEndpoint[], number]>([
   expect(heard.all).toHaveLength(count);
 });
 
+it.each([
+  ['keeps a use while the store has an older one (P4)', 2, 'new'],
+  ['forgets a use if the store has a newer one', 5, 'next'],
+])('learns late of the grant that the sender knows, and %s', (_, version, id) => {
+  tell({ ownStamp: stamp(4, 'next') });
+  commit({ endpoints: [{ ...endpoint('next', 'h2', 2), use: stamp(version, 'next') }] });
+  expect(ids()).toEqual([id]);
+});
+
 it.each<[string, Partial<Entry>]>([
   [
     'the address of another host',

@@ -2,7 +2,7 @@
 // stays until the share has that version or the grant has ended, however long its sender is silent.
 
 import { stampOf } from '@skein/share';
-import { judgeEntry, outranks } from '@skein/uses';
+import { judgeEntry, outranks, toldStampUnder } from '@skein/uses';
 import type { Needs } from '../needs';
 import { isFenced, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
@@ -41,11 +41,13 @@ export class HeardUses implements UseSource {
       const holder = holders.get(address);
       const heard = this.#heard.get(key);
       if (((holder ?? heard)?.host ?? host) !== host) return [];
-      const stamp = heard?.stamp ?? (holder && stampOf(holder));
       // Without a known grant there is no order, and the last statement counts.
-      if (holder && stamp) {
+      if (holder) {
+        const stored = stampOf(holder);
+        const stamp = heard ? toldStampUnder(stored.grant, heard) : stored;
+        const toldStamp = entry && toldStampUnder(stored.grant, entry);
         const isRunning = heard ? heard.endpoint !== undefined : !holder.isKept;
-        const verdict = judgeEntry(entry?.stamp, { stamp, isRunning });
+        const verdict = judgeEntry(toldStamp, { stamp, isRunning });
         if (verdict !== 'take') return verdict === 'object' ? [{ address, stamp }] : [];
       }
       this.#set(key, entry && { ...entry, host, networkId, isPartial });
@@ -61,12 +63,16 @@ export class HeardUses implements UseSource {
     return this.all.map((heard) => this.#network(heard.networkId).newerUseOf(heard.host, heard));
   }
 
-  #isNews({ networkId, host, address, stamp, isPartial, services = [] }: Heard): boolean {
+  #isNews(heard: Heard): boolean {
+    const { networkId, host, address, isPartial, services = [] } = heard;
     const { share } = this.options.committed;
     const { holders, isEntry } = this.#network(networkId);
     const holder = holders.get(address);
     if (isFenced(share, networkId) || (isPartial && !isEntry)) return false;
-    if (holder !== undefined) return holder.host === host && outranks(stamp, stampOf(holder));
+    if (holder !== undefined) {
+      const stored = stampOf(holder);
+      return holder.host === host && outranks(toldStampUnder(stored.grant, heard), stored);
+    }
     // A backend can start with an address of its host that no published service had.
     const hasBackendThere = (name: string): boolean =>
       this.options.committed.service(`${networkId}/${name}`)?.backendHosts?.includes(host) === true;

@@ -9,7 +9,10 @@ import { addressKey } from './current-share';
 export const entrySchema = z.object({
   /** The first address, without prefix length. */
   address: z.string(),
+  /** Under the grant that the receiver has named in an objection, if it has named one. */
   stamp: stampSchema,
+  /** Under the grant that the sender knows, if that is another one. */
+  ownStamp: stampSchema.optional(),
   /** Absent: no container runs there. */
   endpoint: shareEndpointSchema.optional(),
   /** The names of the services whose backend it is. */
