@@ -4,9 +4,15 @@
 
 import { leavesOpen, SkeinError, type KeyValue } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
-import { unchanged } from '@skein/basics';
+import type { Store } from '@skein/store-client';
+import { unchanged, type Time } from '@skein/basics';
 import type { Needs } from './needs';
 import { replaced, unknownOutcome, type SendCommand } from './network-commands';
+
+export interface CommandFenceOptions extends Needs<'send' | 'fence' | 'logger'> {
+  readonly store: Pick<Store, 'get' | 'txn'>;
+  readonly time: Pick<Time, 'after'>;
+}
 
 /** Not at once: all commands in progress must be sent again, and an overloaded ipam would never finish any. */
 const expireAfterMs = 5_000;
@@ -19,7 +25,7 @@ export class CommandFence {
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(private readonly options: Needs<'send' | 'fence' | 'logger' | 'time' | 'store'>) {
+  constructor(private readonly options: CommandFenceOptions) {
     this.#revision = Number(options.fence().value);
   }
 

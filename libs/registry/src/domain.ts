@@ -104,83 +104,154 @@ export interface DomainParts {
 export type Domain = ReturnType<typeof domainOf>;
 
 export function domainOf(parts: DomainParts, fence: Fence) {
-  const { config, messenger, logger, store, view, program, time, ids, managers } = parts;
-  const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
-  const isActive = parts.isActive ?? (() => true);
-  const roster = new Roster(time.monotonicMs());
-  const feeds = parts.feeds ?? new Feeds({ view, program, time, logger });
-  const base = { store, view, fence, feeds, roster, messenger, time, ids, logger, isActive };
-  const commands = new CommandFence({ ...base, send: withServiceFacts(parts.send, view) });
+  const { config, messenger, logger, store, view, program, time, ids } = parts;
+  const commands = new CommandFence({
+    send: withServiceFacts(parts.send, view),
+    fence,
+    store,
+    time,
+    logger,
+  });
   const expired: ExpiredDevices = new ExpiredDevices({
-    ...base,
+    view,
     detach: (request, context) => detachments.delete(request, context),
+    time,
   });
   const send = releasingKept(commands.send, { view, messenger, expired });
-  /** Each part takes what it needs from these. */
-  const common = { ...base, send, leaseMs };
-  const spares = new SpareStocks({ ...common, send: commands.send });
-  const release = new HostRelease(common);
+  const spares = new SpareStocks({
+    view,
+    store,
+    send: commands.send,
+    messenger,
+    ids,
+    fence,
+    time,
+    logger,
+  });
+  const roster = new Roster(time.monotonicMs());
+  const feeds = parts.feeds ?? new Feeds({ view, program, time, logger });
+  const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
+  const isActive = parts.isActive ?? (() => true);
+  const release = new HostRelease({ view, send, time });
   const sightings = new DownSightings();
-  const enrolments = new Enrolments(common);
-  const pace = new HeartbeatPace({ ...common, enrolments, managers });
-  const untrusted = new UntrustedHosts(common);
+  const enrolments = new Enrolments({ view });
+  const { managers } = parts;
+  const pace = new HeartbeatPace({ view, roster, feeds, enrolments, managers, messenger, time });
+  const untrusted = new UntrustedHosts({ view, feeds, send, time, logger });
   const registry = new HostRegistry({
-    ...common,
     untrusted,
     pace,
+    store,
+    view,
+    feeds,
+    roster,
     release,
     sightings,
+    time,
+    fence,
+    leaseMs,
+    isActive,
     managers,
     admit: parts.admit,
   });
-  const fencing = new FenceReclaim({ ...common, release, sightings });
+  const fencing = new FenceReclaim({
+    view,
+    release,
+    sightings,
+    leaseMs,
+    isActive,
+    time,
+    logger,
+  });
   const silentInMs = (host: HostEntry): number | null => fencing.silentInMs(host);
-  const lastHolder = new LastHolder({ ...common, silentInMs });
-  const addressRelease = new AddressRelease({ ...common, lastHolder });
-  const handshakes = new Handshakes(common);
-  const stages = new EncryptionStages({ ...common, handshakes });
-  const hostKeys = new HostKeys(common);
+  const lastHolder = new LastHolder({ view, feeds, silentInMs });
+  const addressRelease = new AddressRelease({ view, send, lastHolder, time, logger });
+  const handshakes = new Handshakes({ view, feeds, messenger, time });
+  const stages = new EncryptionStages({ store, view, feeds, handshakes, fence, time, logger });
+  const hostKeys = new HostKeys({ store, view, time, fence });
   const { tunnelKeyMaxAgeMs: maxKeyAgeMs = defaultMaxKeyAgeMs } = config;
-  const unregistered = new UnregisteredHosts(common);
+  const unregistered = new UnregisteredHosts({ store, view, fence, time, logger });
   const removal = new HostRemoval({
-    ...common,
     unregistered,
     managers,
+    store,
+    view,
     registry,
+    roster,
     release,
     fencing,
+    time,
+    fence,
   });
   const restore = new RestoreMerge({
-    ...common,
     removal,
     hostKeys,
     stages,
     onReplaced: parts.onReplaced,
+    store,
+    view,
+    messenger,
     send: commands.send,
+    fence,
+    time,
+    logger,
   });
-  const attachments = new Attachments({ ...common, handshakes, restore });
-  const allowances = new Allowances({ ...common, attachments, restore });
+  const attachments = new Attachments({ store, view, handshakes, send, time, ids, restore });
+  const allowances = new Allowances({ view, attachments, send, time, restore });
   const declaredNetworks = new DeclaredNetworks({
-    ...common,
     onList: () => spares.wake(),
+    view,
+    store,
+    messenger,
+    fence,
+    time,
+    logger,
     demandDeclares: parts.demandDeclares,
   });
-  const ownEndpoints = new OwnEndpoints({ ...common, attachments, release: addressRelease });
-  const uses = new ReportedUses({ ...common, ownEndpoints, restore });
-  const records = new PortRecords(common);
-  const refusals = new PortRefusals(common);
-  const portLabels = new PortLabels({ ...common, records, refusals });
-  const ports = new PublishedPorts({ ...common, handshakes, records, labels: portLabels, restore });
+  const ownEndpoints = new OwnEndpoints({
+    view,
+    attachments,
+    release: addressRelease,
+    send,
+    time,
+  });
+  const uses = new ReportedUses({ view, ownEndpoints, restore, send, time });
+  const records = new PortRecords({ store, view, time, fence });
+  const refusals = new PortRefusals({ store, fence, time });
+  const portLabels = new PortLabels({ view, records, refusals, time, logger });
+  const ports = new PublishedPorts({
+    view,
+    feeds,
+    handshakes,
+    records,
+    labels: portLabels,
+    restore,
+  });
   const { serviceKeepMs: keepMs = defaultKeepMs } = config;
-  const waysOut = new WaysOut(common);
-  const flows = new FlowQuery(common);
+  const waysOut = new WaysOut({ view, messenger });
+  const flows = new FlowQuery({ view, messenger });
   const durations = new ServiceDurations(time);
-  const services = new ServiceCatalog({ ...common, ports, durations, keepMs });
-  const enforcement = new Enforcement(common);
-  const policies = new PolicyService({ ...common, enforcement, flows, restore });
-  const deviceViews = new DeviceViews(common);
-  const explainer = new Explainer({ ...common, services, waysOut, deviceViews });
-  const detachments = new Detachments({ ...common, commands, release: addressRelease, silentInMs });
+  const services = new ServiceCatalog({ ports, durations, store, view, time, send, keepMs });
+  const enforcement = new Enforcement({ feeds, messenger, time });
+  const policies = new PolicyService({ store, view, enforcement, flows, time, fence, restore });
+  const deviceViews = new DeviceViews({ view, messenger, time });
+  const explainer = new Explainer({
+    store,
+    view,
+    feeds,
+    services,
+    waysOut,
+    deviceViews,
+    messenger,
+  });
+  const detachments = new Detachments({
+    view,
+    feeds,
+    commands,
+    release: addressRelease,
+    time,
+    silentInMs,
+  });
   return {
     view,
     feeds,
@@ -195,47 +266,80 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     detachments,
     deviceViews,
     devices: new DeviceCatalog({
-      ...common,
+      store,
+      view,
+      feeds,
       views: deviceViews,
       expired,
       attachments,
       detachments,
       restore,
+      send,
+      messenger,
+      ids,
+      time,
     }),
-    dnsRecords: new DnsRecords(common),
+    dnsRecords: new DnsRecords({ store, view, feeds, fence, time }),
     enrolments,
-    publicHosts: new PublicHosts({ ...common, registry }),
-    sites: new HostSites({ ...common, registry }),
+    publicHosts: new PublicHosts({ store, view, registry, messenger, time, logger }),
+    sites: new HostSites({ registry, view, time }),
     declaredNetworks,
-    networkSettings: new NetworkSettings(common),
-    networkUpdates: new NetworkUpdates({ ...common, enforcement, stages, spares }),
+    networkSettings: new NetworkSettings({ store, view, feeds }),
+    networkUpdates: new NetworkUpdates({ view, feeds, enforcement, stages, spares, messenger }),
     stages,
     hostKeys,
-    keyRotation: new KeyRotation({ ...common, keys: hostKeys, maxKeyAgeMs }),
+    keyRotation: new KeyRotation({
+      view,
+      feeds,
+      keys: hostKeys,
+      messenger,
+      maxKeyAgeMs,
+      time,
+      logger,
+    }),
     isEncryptionRefused: () => isEncryptionRefused(store),
     ownEndpoints,
     uses,
-    runs: new ReportedRuns(common),
-    nameHandover: new NameHandover({ ...common, ownEndpoints }),
+    runs: new ReportedRuns({ store, fence }),
+    nameHandover: new NameHandover({ view, ownEndpoints, time, logger }),
     matrix: new ReachabilityMatrix(view, roster),
     flows,
     waysOut,
-    hostBackends: (host: string, context: RequestContext) => hostBackends(common, host, context),
-    forwards: new ForwardOpener(common),
+    hostBackends: (host: string, context: RequestContext) =>
+      hostBackends({ view, feeds, messenger }, host, context),
+    forwards: new ForwardOpener({ view, store, messenger, fence }),
     /** Records that an agent has started a container by itself. */
     recordStart: (start: ParsedRequestOf<typeof reportStartContract>, context: RequestContext) =>
       commitEvent({ store, fence }, keys.lastStart, start, context),
-    traffic: new TrafficQuery(common),
-    queries: new Queries({ ...common, allowances, registry, restore }),
+    traffic: new TrafficQuery({ view, messenger, time }),
+    queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,
     ports,
     portLabels,
     policies,
-    clusterTests: new ClusterTests({ ...common, attachments, policies, ports }),
-    serviceUpkeep: new ServiceUpkeep({ ...common, durations, keepMs }),
+    clusterTests: new ClusterTests({
+      view,
+      messenger,
+      attachments,
+      policies,
+      ports,
+      send,
+      isActive,
+      ids,
+      time,
+      logger,
+    }),
+    serviceUpkeep: new ServiceUpkeep({ view, durations, send, keepMs, time, logger }),
     explainer,
-    attempts: new ConnectionAttempts({ ...common, explainer }),
-    liveness: new LivenessLoop({ ...common, registry, holdDownMs: config.holdDownMs }),
+    attempts: new ConnectionAttempts({ view, store, fence, explainer, messenger }),
+    liveness: new LivenessLoop({
+      view,
+      roster,
+      registry,
+      time,
+      logger,
+      holdDownMs: config.holdDownMs,
+    }),
     addressRelease,
     spares,
     untrusted,

@@ -1,7 +1,7 @@
 // Runs the tests of the cluster one after another, and deletes what they have made. A test does not depend on its client. It lives in
 // the memory of one activation of the registry, so a test's network is abandoned whenever the active registry is running no test.
 
-import { elapsed, Mutex } from '@skein/basics';
+import { elapsed, Mutex, type Time } from '@skein/basics';
 import {
   closeTestContract,
   deleteNetworkContract,
@@ -12,14 +12,21 @@ import {
   type startTestContract,
   type TestReport,
 } from '@skein/contracts';
-import type { RequestContext } from '@skein/messaging';
-import type { Needs } from '../needs';
+import type { Logger, RequestContext } from '@skein/messaging';
+import type { SendCommand } from '../network-commands';
+import type { IdGenerator } from '../ports';
 import type { NetworkEntry } from '../state/entries';
 import { testContext, TestRun, testService, type TestParts } from './test-run';
 import { byName } from './verdicts';
 
-export type ClusterTestsOptions = TestParts &
-  Needs<'time' | 'send' | 'ids' | 'logger' | 'isActive'>;
+export interface ClusterTestsOptions extends TestParts {
+  readonly send: SendCommand;
+  /** Whether this process is certainly the active registry now. */
+  readonly isActive: () => boolean;
+  readonly ids: IdGenerator;
+  readonly time: Time;
+  readonly logger: Logger;
+}
 
 const keptReports = 8;
 const maxUnfinished = 3;

@@ -1,7 +1,7 @@
 // Adds, changes and removes devices. They are attached and detached as other endpoints are. This
 // class adds the key and the port of their host, and checks that the host has followed (P11).
 
-import { Mutex } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
 import {
   deviceKeyContract,
   keys,
@@ -17,7 +17,7 @@ import { causeOf, type RequestContext } from '@skein/messaging';
 import { canonicalJson, deviceLimits } from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import { planned } from '../endpoints/attachment-plan';
-import { waitOf, type Attachments } from '../endpoints/attachments';
+import { waitOf, type Attachments, type AttachmentsOptions } from '../endpoints/attachments';
 import type { Detachments } from '../endpoints/detachments';
 import type { Needs } from '../needs';
 import { withDownHosts } from '../state/down-hosts';
@@ -28,12 +28,14 @@ import type { DeviceViews } from './device-views';
 import type { ExpiredDevices } from './expired-devices';
 
 export interface DeviceCatalogOptions extends Needs<
-  'store' | 'view' | 'feeds' | 'send' | 'messenger' | 'ids' | 'time' | 'restore'
+  'store' | 'view' | 'feeds' | 'send' | 'messenger' | 'ids'
 > {
   readonly views: DeviceViews;
   readonly expired: ExpiredDevices;
   readonly attachments: Attachments;
   readonly detachments: Detachments;
+  readonly restore: AttachmentsOptions['restore'];
+  readonly time: Pick<Time, 'wallMs'>;
 }
 
 type Add = ParsedRequestOf<typeof addDeviceContract>;

@@ -1,5 +1,6 @@
 // Shows devices with their handshakes, which only the kernels of their hosts know.
 
+import type { Time } from '@skein/basics';
 import {
   devicePeersContract,
   pageOf,
@@ -15,6 +16,10 @@ import { hasExpired } from '@skein/share';
 import type { Needs } from '../needs';
 import { devicesIn, type DeviceEntry } from './device-plan';
 
+export interface DeviceViewsOptions extends Needs<'view' | 'messenger'> {
+  readonly time: Pick<Time, 'wallMs'>;
+}
+
 /** By public key. Undefined: the host does not answer. */
 type Peers = ReadonlyMap<string, DevicePeer> | undefined;
 
@@ -23,7 +28,7 @@ const agentTimeoutMs = 2_000;
 const placeOf = ({ networkId, host }: DeviceEntry): string => `${networkId} ${host}`;
 
 export class DeviceViews {
-  constructor(private readonly options: Needs<'view' | 'messenger' | 'time'>) {}
+  constructor(private readonly options: DeviceViewsOptions) {}
 
   async list(
     { network, ...page }: ParsedRequestOf<typeof listDevicesContract>,

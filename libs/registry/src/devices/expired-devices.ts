@@ -1,16 +1,18 @@
 // Removes an expired device when something needs its address, its name, its key or its place. Until
 // then it stays, so that its owner can extend it without a new file.
 
-import { Mutex } from '@skein/basics';
+import { Mutex, type Time } from '@skein/basics';
 import { keys, SkeinError } from '@skein/contracts';
 import { Deadline, type RequestContext } from '@skein/messaging';
 import { hasExpired } from '@skein/share';
 import type { Detachments } from '../endpoints/detachments';
-import type { Needs } from '../needs';
+import type { FreshView } from '../state/fresh-view';
 import { devicesIn, type DeviceEntry } from './device-plan';
 
-export interface ExpiredDevicesOptions extends Needs<'time' | 'view'> {
+export interface ExpiredDevicesOptions {
+  readonly view: FreshView;
   readonly detach: Detachments['delete'];
+  readonly time: Pick<Time, 'wallMs' | 'monotonicMs'>;
 }
 
 const removalTimeoutMs = 4_000;

@@ -14,11 +14,12 @@ import { Outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import { waitOf, type Attachments } from './attachments';
+import { waitOf, type Attachments, type AttachmentsOptions } from './attachments';
 import { demandRouting } from './routing-need';
 
-export interface AllowancesOptions extends Needs<'view' | 'send' | 'time' | 'restore'> {
+export interface AllowancesOptions extends Needs<'view' | 'send' | 'time'> {
   readonly attachments: Attachments;
+  readonly restore: AttachmentsOptions['restore'];
 }
 
 type Allowance = Pick<EndpointEntry, 'allowedAddresses' | 'isAllowedByLabel'>;

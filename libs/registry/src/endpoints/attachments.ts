@@ -35,10 +35,9 @@ import {
   type Planned,
 } from './attachment-plan';
 
-export interface AttachmentsOptions extends Needs<
-  'store' | 'view' | 'send' | 'time' | 'ids' | 'restore'
-> {
+export interface AttachmentsOptions extends Needs<'store' | 'view' | 'send' | 'time' | 'ids'> {
   readonly handshakes: Handshakes;
+  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 
 export interface Attached extends Programmed {

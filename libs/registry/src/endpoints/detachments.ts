@@ -17,13 +17,15 @@ import { withAddresses } from '@skein/share';
 import type { CommandFence } from '../command-fence';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
-import type { EndpointEntry, NetworkEntry } from '../state/entries';
+import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import { releaseWithinMs, type AddressRelease } from './address-release';
 import { answerMs, waitOf } from './attachments';
 
-export interface DetachmentsOptions extends Needs<'view' | 'feeds' | 'time' | 'silentInMs'> {
+export interface DetachmentsOptions extends Needs<'view' | 'feeds' | 'time'> {
   readonly commands: CommandFence;
   readonly release: AddressRelease;
+  /** Time until a host that is down has certainly silenced its endpoints on fenced networks. Null if the host is not down. */
+  readonly silentInMs: (host: HostEntry) => number | null;
 }
 
 export interface Detached extends Omit<Programmed, 'faults'> {

@@ -2,12 +2,18 @@
 
 import type { AddressRecord } from '@skein/contracts';
 import type { Needs } from '../needs';
+import type { HostEntry } from '../state/entries';
 import { isResumable } from '../hosts/kept-endpoints';
+
+export interface LastHolderOptions extends Needs<'view' | 'feeds'> {
+  /** Time until a host that is down has certainly silenced its endpoints on fenced networks. Null if the host is not down. */
+  readonly silentInMs: (host: HostEntry) => number | null;
+}
 
 export type Held = Pick<AddressRecord, 'networkId' | 'host' | 'bootId'>;
 
 export class LastHolder {
-  constructor(private readonly options: Needs<'view' | 'feeds' | 'silentInMs'>) {}
+  constructor(private readonly options: LastHolderOptions) {}
 
   /**
    * Whether the holder of an address certainly can't send any more. `revision` is that of the detachment. True if the host has programmed

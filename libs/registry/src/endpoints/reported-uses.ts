@@ -19,12 +19,14 @@ import { keptRecord, isResumable } from '../hosts/kept-endpoints';
 import type { Needs } from '../needs';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import { demandPossible, planned } from './attachment-plan';
+import type { AttachmentsOptions } from './attachments';
 import { describedRecord, longNameOf, type TakenName } from './described-record';
 import { forAgent, outdatedCodes, type OwnEndpoints } from './own-endpoints';
 import { demandRouting } from './routing-need';
 
-export interface ReportedUsesOptions extends Needs<'view' | 'send' | 'time' | 'restore'> {
+export interface ReportedUsesOptions extends Needs<'view' | 'send' | 'time'> {
   readonly ownEndpoints: OwnEndpoints;
+  readonly restore: AttachmentsOptions['restore'];
 }
 
 type Report = ParsedRequestOf<typeof reportUseContract>;

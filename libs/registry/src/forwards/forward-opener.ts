@@ -18,6 +18,8 @@ import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { commitEvent } from '../commit-event';
 
+export type ForwardOpenerOptions = Needs<'view' | 'store' | 'messenger' | 'fence'>;
+
 type Request = ParsedRequestOf<typeof openForwardContract>;
 
 /** A host that has just failed still counts as up. With three tries of four seconds, the answer comes within the request's limit. */
@@ -25,7 +27,7 @@ const maxTries = 3;
 const tryMs = 4_000;
 
 export class ForwardOpener {
-  constructor(private readonly options: Needs<'view' | 'store' | 'messenger' | 'fence'>) {}
+  constructor(private readonly options: ForwardOpenerOptions) {}
 
   async open(request: Request, context: RequestContext): Promise<OpenedForward> {
     const network = await this.options.view.findNetwork(request.network, context.deadline);

@@ -11,9 +11,13 @@ import {
 } from '@skein/contracts';
 import type { Deadline } from '@skein/messaging';
 import { isChosen, canonicalJson, hashText, hashToHex, sharedOptionsOf } from '@skein/share';
-import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
 import type { Heartbeat } from './roster';
+
+export interface EnrolmentsOptions {
+  readonly view: FreshView;
+}
 
 /** More than a cluster has hosts. Limits the memory for labels that no host has any more. */
 const maxMarks = 16_384;
@@ -23,7 +27,7 @@ export class Enrolments {
   readonly #marks = new Map<string, string>();
   #marksAtChange = 0;
 
-  constructor(private readonly options: Needs<'view'>) {}
+  constructor(private readonly options: EnrolmentsOptions) {}
 
   async of(
     hostId: string,

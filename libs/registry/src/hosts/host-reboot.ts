@@ -4,13 +4,14 @@
 
 import type { RequestContext } from '@skein/messaging';
 import { isOfRuntime } from '@skein/share';
-import type { Needs } from '../needs';
 import { isResumable } from './kept-endpoints';
 import type { EndpointEntry } from '../state/entries';
+import type { FreshView } from '../state/fresh-view';
 import type { Registration } from './host-record';
 import type { HostRelease } from './host-release';
 
-export interface HostRebootOptions extends Needs<'view'> {
+export interface HostRebootOptions {
+  readonly view: FreshView;
   readonly release: HostRelease;
   readonly takeDown: (host: string, reason: string) => Promise<boolean>;
 }

@@ -54,12 +54,16 @@ import type { Heartbeat } from './roster';
 import type { UntrustedHosts } from './untrusted-hosts';
 
 export interface HostRegistryOptions extends Needs<
-  'store' | 'view' | 'feeds' | 'roster' | 'time' | 'fence' | 'isActive' | 'leaseMs'
+  'store' | 'view' | 'feeds' | 'roster' | 'time' | 'fence'
 > {
   readonly pace: HeartbeatPace;
   readonly release: HostRelease;
   readonly sightings: DownSightings;
   readonly untrusted: Pick<UntrustedHosts, 'exclude'>;
+  /** Lease that an answer to a heartbeat grants. */
+  readonly leaseMs: number;
+  /** Whether this process is certainly the active registry now. */
+  readonly isActive: () => boolean;
   /** Returns conditions for the registration of the host, or throws. Default: none. */
   readonly admit?: Admit | undefined;
   readonly managers?: { has(hostId: string): Promise<boolean> } | undefined;

@@ -3,15 +3,20 @@
 
 import { keys, maxBatch, SkeinError } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
+import type { Time } from '@skein/basics';
 import type { Needs } from '../needs';
 import { keptRecord } from './kept-endpoints';
 import { batchesOf } from '../network-commands';
 import type { EndpointEntry, HostEntry } from '../state/entries';
 
+export interface HostReleaseOptions extends Needs<'view' | 'send'> {
+  readonly time: Pick<Time, 'wallMs'>;
+}
+
 const catchUpMs = 2_000;
 
 export class HostRelease {
-  constructor(private readonly options: Needs<'view' | 'send' | 'time'>) {}
+  constructor(private readonly options: HostReleaseOptions) {}
 
   endpointsOf(hostId: string): EndpointEntry[] {
     const { state } = this.options.view;

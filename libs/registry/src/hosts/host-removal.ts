@@ -17,6 +17,7 @@ import {
 import { put } from '@skein/ipam';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored, readAll } from '@skein/store-client';
+import type { Time } from '@skein/basics';
 import type { Managers } from '../managers/managers';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
@@ -27,12 +28,13 @@ import { tombstoneOf, type HostRegistry } from './host-registry';
 import type { HostRelease } from './host-release';
 import type { UnregisteredHosts } from './unregistered-hosts';
 
-export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 'fence' | 'time'> {
+export interface HostRemovalOptions extends Needs<'store' | 'view' | 'roster' | 'fence'> {
   readonly registry: Pick<HostRegistry, 'takeDown'>;
   readonly managers?: Pick<Managers, 'forget' | 'demandWorker'> | undefined;
   readonly unregistered: UnregisteredHosts;
   readonly release: HostRelease;
   readonly fencing: FenceReclaim;
+  readonly time: Pick<Time, 'wallMs'>;
 }
 
 type Removed = ReplyOf<typeof removeHostContract>;

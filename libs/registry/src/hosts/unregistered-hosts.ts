@@ -8,13 +8,15 @@ import type { Needs } from '../needs';
 import { absent } from './host-record';
 import { PeriodicTask } from '../periodic-task';
 
+export type UnregisteredHostsOptions = Needs<'store' | 'view' | 'fence' | 'time' | 'logger'>;
+
 /** An agent registers seconds after its join. This leaves time to repair a firewall. */
 const registerWithinMs = 86_400_000;
 /** Also how long the hosts of a restored store have, which may have registered only after the backup. */
 const intervalMs = 600_000;
 
 export class UnregisteredHosts extends PeriodicTask {
-  constructor(private readonly options: Needs<'store' | 'view' | 'fence' | 'time' | 'logger'>) {
+  constructor(private readonly options: UnregisteredHostsOptions) {
     super(options.time, intervalMs, () => this.removeExpired());
   }
 

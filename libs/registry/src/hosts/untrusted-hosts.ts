@@ -11,6 +11,8 @@ import { causeOf, type RequestContext } from '@skein/messaging';
 import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';
 
+export type UntrustedHostsOptions = Needs<'view' | 'feeds' | 'send' | 'time' | 'logger'>;
+
 /** How long a change of labels waits for the hosts of a network. */
 const confirmWithinMs = 2_000;
 
@@ -18,7 +20,7 @@ export class UntrustedHosts {
   readonly #rounds: Rounds;
   #stopFollowing: (() => void) | undefined;
 
-  constructor(private readonly options: Needs<'view' | 'feeds' | 'send' | 'time' | 'logger'>) {
+  constructor(private readonly options: UntrustedHostsOptions) {
     this.#rounds = new Rounds(() => this.#round(), options);
   }
 

@@ -13,12 +13,17 @@ import type {
 import type { RequestContext } from '@skein/messaging';
 import { serviceId } from '@skein/share';
 import { readAll } from '@skein/store-client';
+import type { Feeds } from '../feeds/feeds';
 import type { Needs } from '../needs';
 import type { KnownService, NetworkEntry } from '../state/entries';
 import { hasAdditions } from './operator-additions';
 
+export interface NetworkSettingsOptions extends Needs<'store' | 'view'> {
+  readonly feeds: Pick<Feeds, 'feed'>;
+}
+
 export class NetworkSettings {
-  constructor(private readonly options: Needs<'store' | 'view' | 'feeds'>) {}
+  constructor(private readonly options: NetworkSettingsOptions) {}
 
   /** The answer has every change that was committed before the request. */
   async list(

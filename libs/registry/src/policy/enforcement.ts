@@ -1,15 +1,20 @@
 // Waits until hosts enforce a change of a policy. A host confirms a revision when its firewall has
 // it, and ends the forbidden connections afterwards, so that no other change waits for those.
 
+import type { Time } from '@skein/basics';
 import { connectionsEndedContract } from '@skein/contracts';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
+
+export interface EnforcementOptions extends Needs<'feeds' | 'messenger'> {
+  readonly time: Pick<Time, 'monotonicMs'>;
+}
 
 /** A host that has nothing left to end needs this long to say so, also after the wait is over. */
 const answerMs = 250;
 
 export class Enforcement {
-  constructor(private readonly options: Needs<'feeds' | 'messenger' | 'time'>) {}
+  constructor(private readonly options: EnforcementOptions) {}
 
   /** Like `Feeds.programmed`. Hosts that are still ending connections count as behind too. */
   async programmed(

@@ -33,6 +33,8 @@ import { endedNames, suggestedRules } from './suggested-rules';
 import { toCalledServices } from './called-services';
 import { unevenMembers } from './uneven-members';
 
+export type FlowQueryOptions = Needs<'view' | 'messenger'>;
+
 /** Hosts that do not answer in this time are listed as silent. */
 const agentTimeoutMs = 5_000;
 /** The answers of a dry run and of a suggestion need room for the rules too. */
@@ -42,7 +44,7 @@ export class FlowQuery {
   /** By network: the hosts that have joined or left it while it was collecting. A host keeps its flows when its last container ends. */
   readonly #met = new Map<string, Set<string>>();
 
-  constructor(private readonly options: Needs<'view' | 'messenger'>) {}
+  constructor(private readonly options: FlowQueryOptions) {}
 
   /** Returns what stops it. */
   start(): () => void {

@@ -15,7 +15,7 @@ import { causeOf, type RequestContext } from '@skein/messaging';
 import { hasPolicy, ruleDifference, ruleText, unmatchedSelectors } from '@skein/share';
 import type { PolicyFact, PolicyRule } from '@skein/share';
 import { commitAuthored } from '@skein/store-client';
-import { Mutex, unchanged } from '@skein/basics';
+import { Mutex, unchanged, type Time } from '@skein/basics';
 import { outdated, withAttempts } from '../attempts';
 import { waitOf } from '../endpoints/attachments';
 import type { Needs } from '../needs';
@@ -25,11 +25,11 @@ import type { Enforcement } from './enforcement';
 import type { FlowQuery } from './flow-query';
 import { planRules } from './rule-changes';
 
-export interface PolicyServiceOptions extends Needs<
-  'store' | 'view' | 'fence' | 'time' | 'restore'
-> {
+export interface PolicyServiceOptions extends Needs<'store' | 'view' | 'fence'> {
   readonly enforcement: Enforcement;
   readonly flows: Pick<FlowQuery, 'refusedBy'>;
+  readonly time: Pick<Time, 'wallMs'>;
+  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 
 type Request = ParsedRequestOf<typeof changePolicyContract>;

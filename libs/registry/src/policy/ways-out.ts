@@ -18,6 +18,8 @@ import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { egressBypasses } from './egress-bypasses';
 
+export type WaysOutOptions = Needs<'view' | 'messenger'>;
+
 /** By id of the endpoint. One is missing if its host has not looked into its container. */
 export type Inspections = ReadonlyMap<string, InspectedContainer>;
 
@@ -29,7 +31,7 @@ const maxListed = 100;
 const maxWays = 20;
 
 export class WaysOut {
-  constructor(private readonly options: Needs<'view' | 'messenger'>) {}
+  constructor(private readonly options: WaysOutOptions) {}
 
   async list(reference: string, context: RequestContext): Promise<ReplyOf<typeof waysOutContract>> {
     const { view } = this.options;

@@ -2,7 +2,7 @@
 // when its cause does. The store has the causes whose start was published: that makes the events,
 // and lets the next registry continue.
 
-import { Rounds, tryOr } from '@skein/basics';
+import { Rounds, tryOr, type Time } from '@skein/basics';
 import {
   keys,
   problemSchema,
@@ -13,15 +13,19 @@ import {
   type ReplyOf,
 } from '@skein/contracts';
 import { put } from '@skein/ipam';
-import type { RequestContext } from '@skein/messaging';
+import type { Logger, RequestContext } from '@skein/messaging';
 import { keyOf } from '@skein/problems';
 import { readAll } from '@skein/store-client';
-import type { Needs } from '../needs';
+import type { Fence } from '../ports';
 import { ProblemFinder, type ProblemSources } from './problem-finder';
 import { ProblemTracker } from './problem-tracker';
 import { shortened } from './short-list';
 
-export type ProblemListOptions = ProblemSources & Needs<'time' | 'logger' | 'fence'>;
+export interface ProblemListOptions extends ProblemSources {
+  readonly fence: Fence;
+  readonly time: Time;
+  readonly logger: Logger;
+}
 
 const roundEveryMs = 5_000;
 /** In a large cluster, the pause after a round is this many times as long as the round's work. */

@@ -1,7 +1,7 @@
 // Lists and changes the DNS records of networks. Each record is a key of its own, so a change costs
 // the hosts the same however many records there are.
 
-import { Mutex, unchanged } from '@skein/basics';
+import { Mutex, unchanged, type Time } from '@skein/basics';
 import {
   keys,
   pageOf,
@@ -22,6 +22,10 @@ import type { Needs } from '../needs';
 import type { NetworkEntry } from '../state/entries';
 import { planRecords, recordWarnings, type RecordPlan } from './record-plan';
 
+export interface DnsRecordsOptions extends Needs<'store' | 'view' | 'feeds' | 'fence'> {
+  readonly time: Pick<Time, 'wallMs'>;
+}
+
 /** So many fit into one transaction of an external etcd. */
 const writesPerTransaction = 100;
 const maxWarnings = 10;
@@ -30,7 +34,7 @@ export class DnsRecords {
   /** Two changes that are checked side by side could form a loop together. */
   readonly #mutex = new Mutex();
 
-  constructor(private readonly options: Needs<'store' | 'view' | 'feeds' | 'fence' | 'time'>) {}
+  constructor(private readonly options: DnsRecordsOptions) {}
 
   async list(
     { network, ...page }: ParsedRequestOf<typeof listRecordsContract>,

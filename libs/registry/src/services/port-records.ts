@@ -4,17 +4,21 @@
 import { keys, type Operation, type PortsRecord } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { commitAuthored } from '@skein/store-client';
-import { Mutex, unwrittenSince } from '@skein/basics';
+import { Mutex, unwrittenSince, type Time } from '@skein/basics';
 import { outdated, withAttempts, type Outdated } from '../attempts';
 import type { Needs } from '../needs';
 import { areSamePorts, type PortsChange } from './port-rules';
+
+export interface PortRecordsOptions extends Needs<'store' | 'view' | 'fence'> {
+  readonly time: Pick<Time, 'wallMs'>;
+}
 
 const maxAttempts = 3;
 
 export class PortRecords {
   readonly #mutex = new Mutex();
 
-  constructor(private readonly options: Needs<'store' | 'view' | 'fence' | 'time'>) {}
+  constructor(private readonly options: PortRecordsOptions) {}
 
   /** Returns the revision of the change, or the view's if there was nothing to change. `plan` may be called more than once. */
   change(plan: () => readonly PortsChange[], context: RequestContext): Promise<number> {

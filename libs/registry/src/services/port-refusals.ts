@@ -2,10 +2,15 @@
 // line, nor through a restart: its service gets the port only for a container that is created when
 // the port is free. The store has a copy, since the holder may go while another registry is active.
 
+import type { Time } from '@skein/basics';
 import { keys } from '@skein/contracts';
 import { formatPort, type SharedPort } from '@skein/share';
 import { parseValue } from '@skein/store-client';
 import type { Needs } from '../needs';
+
+export interface PortRefusalsOptions extends Needs<'store' | 'fence'> {
+  readonly time: Pick<Time, 'monotonicMs'>;
+}
 
 export interface Refusal {
   /** The id of the container, or of an endpoint that has none. */
@@ -31,7 +36,7 @@ export class PortRefusals {
   /** The value in the store. Undefined until it is read. */
   #stored: string | undefined;
 
-  constructor(private readonly options: Needs<'store' | 'fence' | 'time'>) {}
+  constructor(private readonly options: PortRefusalsOptions) {}
 
   async load(): Promise<void> {
     if (this.#stored !== undefined) return;

@@ -32,10 +32,11 @@ import { portsOfLabels, type PortLabels } from './port-labels';
 import type { PortRecords } from './port-records';
 import { namedPorts, planPorts, withPublished, type PortsChange } from './port-rules';
 
-export interface PublishedPortsOptions extends Needs<'view' | 'feeds' | 'restore'> {
+export interface PublishedPortsOptions extends Needs<'view' | 'feeds'> {
   readonly handshakes: Handshakes;
   readonly records: PortRecords;
   readonly labels: PortLabels;
+  readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
 
 type Changed = ReplyOf<typeof publishPortsContract>;

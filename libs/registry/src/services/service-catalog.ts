@@ -19,6 +19,7 @@ import {
 } from '@skein/contracts';
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { canonicalJson, type ServiceOptions } from '@skein/share';
+import type { Time } from '@skein/basics';
 import { Outdated, withAttempts } from '../attempts';
 import { Repeats } from '../endpoints/attachments';
 import type { Needs } from '../needs';
@@ -29,11 +30,12 @@ import type { KnownService, NetworkEntry } from '../state/entries';
 import { serviceView } from './service-view';
 import type { ServiceDurations } from './service-durations';
 
-export interface ServiceCatalogOptions extends Needs<
-  'store' | 'view' | 'send' | 'time' | 'keepMs'
-> {
+export interface ServiceCatalogOptions extends Needs<'store' | 'view' | 'send'> {
+  readonly time: Pick<Time, 'wallMs'>;
   readonly ports: Pick<PublishedPorts, 'describe' | 'clear'>;
   readonly durations: ServiceDurations;
+  /** How long an implied service keeps its addresses without backends. */
+  readonly keepMs: number;
 }
 
 /** How often a change is tried while others change the same record. */

@@ -9,10 +9,10 @@ import type { KnownService } from '../state/entries';
 import type { ServiceDurations } from './service-durations';
 import { PeriodicTask } from '../periodic-task';
 
-export interface ServiceUpkeepOptions extends Needs<
-  'view' | 'send' | 'time' | 'logger' | 'keepMs'
-> {
+export interface ServiceUpkeepOptions extends Needs<'view' | 'send' | 'time' | 'logger'> {
   readonly durations: ServiceDurations;
+  /** How long an implied service keeps its addresses without containers, stopped ones included. */
+  readonly keepMs: number;
 }
 
 export const defaultKeepMs = 24 * 3_600_000;

@@ -2,10 +2,15 @@
 // newest one tells of short containers. For those that run or stay for long, the store has a note
 // that is renewed once a day. The time decides only whether a host is asked for its spares.
 
+import type { Time } from '@skein/basics';
 import { keys, type Operation } from '@skein/contracts';
 import { parseValue, readAll } from '@skein/store-client';
 import type { Needs } from '../needs';
 import type { HostEntry, NetworkEntry } from '../state/entries';
+
+export interface LastUsesOptions extends Needs<'view' | 'store' | 'fence'> {
+  readonly time: Pick<Time, 'wallMs'>;
+}
 
 /** Times by host. */
 type Note = Readonly<Record<string, number>>;
@@ -19,7 +24,7 @@ export class LastUses {
   #notes = new Map<string, Note>();
   #lookedAt = 0;
 
-  constructor(private readonly options: Needs<'view' | 'store' | 'fence' | 'time'>) {}
+  constructor(private readonly options: LastUsesOptions) {}
 
   /** Whether a host that has only spares in the network has long had no container there. */
   isUnused(networkId: string, host: HostEntry, newestSpareAt: number): boolean {

@@ -16,6 +16,8 @@ import { putHost, recordOf, unchanged } from '../hosts/host-record';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 
+export type HostKeysOptions = Needs<'store' | 'view' | 'time' | 'fence'>;
+
 type Published = Omit<ParsedRequestOf<typeof publishKeysContract>, 'host' | 'replaces'>;
 /** Returns the same record for no change. */
 type Change = (host: HostEntry) => HostTunnel | undefined;
@@ -30,7 +32,7 @@ export class HostKeys {
   /** The host and key of each tunnel address that this replica has seen. An address is taken before its commit, and never freed. */
   #addresses: Map<string, string> | undefined;
 
-  constructor(private readonly options: Needs<'store' | 'view' | 'time' | 'fence'>) {}
+  constructor(private readonly options: HostKeysOptions) {}
 
   async publish(
     { host: id, replaces, ...published }: ParsedRequestOf<typeof publishKeysContract>,

@@ -1,5 +1,6 @@
 // Asks hosts about their tunnels. A frame passes the tunnel only after a handshake, so an attach also waits for that (P6).
 
+import type { Time } from '@skein/basics';
 import { tunnelStatusContract, type RequestOf, type TunnelStatus } from '@skein/contracts';
 import type { Messenger } from '@skein/messaging';
 import { usesTunnel, withAddresses } from '@skein/share';
@@ -21,8 +22,12 @@ export function askTunnel(
     .catch(() => undefined);
 }
 
+export interface HandshakesOptions extends Needs<'view' | 'feeds' | 'messenger'> {
+  readonly time: Pick<Time, 'monotonicMs'>;
+}
+
 export class Handshakes {
-  constructor(private readonly options: Needs<'view' | 'feeds' | 'messenger' | 'time'>) {}
+  constructor(private readonly options: HandshakesOptions) {}
 
   /** Like `Feeds.programmed`. The peers that the hosts in `from` have no handshake with count as behind too. */
   async programmed(

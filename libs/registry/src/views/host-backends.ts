@@ -2,15 +2,20 @@
 
 import { countConnectionsContract, maxListedHoldings, type HostBackends } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import type { Feeds } from '../feeds/feeds';
 import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
+
+export interface HostBackendsParts extends Needs<'view' | 'messenger'> {
+  readonly feeds: Pick<Feeds, 'programmed'>;
+}
 
 /** The caller asks again, so a slow host need not be waited for long. */
 const waitMs = 1_000;
 
 export async function hostBackends(
-  { view, feeds, messenger }: Needs<'view' | 'messenger' | 'feeds'>,
+  { view, feeds, messenger }: HostBackendsParts,
   reference: string,
   context: RequestContext,
 ): Promise<HostBackends> {

@@ -18,6 +18,8 @@ import {
   type hostNetworksContract,
 } from '@skein/contracts';
 import { networkMtu, withTraffic } from '@skein/share';
+import type { Time } from '@skein/basics';
+import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
 import type { Roster } from '../hosts/roster';
 import type { Needs } from '../needs';
@@ -25,8 +27,12 @@ import type { RestoreMerge } from '../restore/restore-merge';
 import type { FreshView } from '../state/fresh-view';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 
-export interface QueriesOptions extends Needs<'view' | 'roster' | 'time' | 'feeds' | 'leaseMs'> {
+export interface QueriesOptions extends Needs<'view' | 'roster'> {
   readonly allowances: { labelFaultOf(endpointId: string): string | undefined };
+  readonly feeds: Pick<Feeds, 'feed'>;
+  readonly time: Pick<Time, 'monotonicMs'>;
+  /** Duration of the leases that hosts get. */
+  readonly leaseMs: number;
   readonly registry: Pick<HostRegistry, 'heldBackMs'>;
   readonly restore: Pick<RestoreMerge, 'faultsOf'>;
 }

@@ -2,13 +2,18 @@
 
 import { agentTrafficContract, type Traffic } from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
+import type { Time } from '@skein/basics';
 import type { Needs } from '../needs';
+
+export interface TrafficQueryOptions extends Needs<'view' | 'messenger'> {
+  readonly time: Pick<Time, 'monotonicMs'>;
+}
 
 /** Hosts that do not answer in this time are listed as silent. */
 const agentTimeoutMs = 1_500;
 
 export class TrafficQuery {
-  constructor(private readonly options: Needs<'view' | 'messenger' | 'time'>) {}
+  constructor(private readonly options: TrafficQueryOptions) {}
 
   async traffic({ requestId }: RequestContext): Promise<Traffic> {
     const { state, revision } = this.options.view;
