@@ -3,7 +3,7 @@
 import type { ClusterConfiguration, ClusterStatus, MemberStatus } from '@skein/contracts';
 import { buildInfo } from '@skein/machine';
 import type { PeerStatus, RaftStatus } from '@skein/raft';
-import type { MemberStanding } from '@skein/replica';
+import type { MemberReport } from '@skein/replica';
 import type { ConsensusConfiguration } from './consensus.config';
 import type { RaftReplica } from './raft-replica';
 
@@ -11,7 +11,7 @@ export function statusOf(replica: RaftReplica, config: ConsensusConfiguration): 
   const { clusterId, replicaId } = config;
   if (replica.isLocked) return lockedStatus(clusterId, replicaId);
   const { core, store, repair, size } = replica;
-  const raft = standing(core.status(), replica.fencedBy > 0);
+  const raft = unlessFenced(core.status(), replica.fencedBy > 0);
   const state = store.status;
   return {
     clusterId,
@@ -47,7 +47,7 @@ export function statusOf(replica: RaftReplica, config: ConsensusConfiguration): 
 }
 
 /** A replica that a later epoch has replaced is neither leader nor follower of any, whatever its last role was. */
-function standing(raft: RaftStatus, isFenced: boolean): RaftStatus {
+function unlessFenced(raft: RaftStatus, isFenced: boolean): RaftStatus {
   return isFenced ? { ...raft, role: 'follower', leader: null, peers: [] } : raft;
 }
 
@@ -86,16 +86,16 @@ function membersOf({ core }: RaftReplica, raft: RaftStatus): MemberStatus[] {
     healthy: !raft.isDiskStalled && !core.isRemoved,
     isLearner: isLearner(raft, id),
     isRecovering: raft.isRecovering,
-    ...standingFields(core.standingOf(id)),
+    ...reportedFields(core.reportOf(id)),
   };
-  const others = peers.map((peer) => peerStatus(peer, raft, core.standingOf(peer.id)));
+  const others = peers.map((peer) => peerStatus(peer, raft, core.reportOf(peer.id)));
   return [self, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
 }
 
 function peerStatus(
   peer: PeerStatus,
   raft: RaftStatus,
-  standing: MemberStanding | undefined,
+  report: MemberReport | undefined,
 ): MemberStatus {
   const { id, isActive, matchIndex, pendingSnapshotIndex, isRecovering = false } = peer;
   const learns = isLearner(raft, id);
@@ -108,13 +108,13 @@ function peerStatus(
     isLearner: learns,
     isRecovering,
     ...(pendingSnapshotIndex === undefined ? {} : { pendingSnapshotIndex }),
-    ...standingFields(standing),
+    ...reportedFields(report),
   };
 }
 
-function standingFields(standing: MemberStanding | undefined): Partial<MemberStatus> {
-  if (standing === undefined) return {};
-  const { priority, version, protocolMax, diskLatencyMs, snapshotIndex } = standing;
+function reportedFields(report: MemberReport | undefined): Partial<MemberStatus> {
+  if (report === undefined) return {};
+  const { priority, version, protocolMax, diskLatencyMs, snapshotIndex } = report;
   return { priority, version, protocolMax, diskLatencyMs, snapshotIndex };
 }
 

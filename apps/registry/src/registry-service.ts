@@ -112,8 +112,8 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     const { config, store, messenger, signer } = this;
     const tasks = new FailingTasks(time);
     const logger = tasks.withLogger(this.logger);
-    const standing = config.joinTokens;
-    const joinService = new JoinService({ store, fence, time, ids, signer, standing });
+    const configured = config.joinTokens;
+    const joinService = new JoinService({ store, fence, time, ids, signer, configured });
     const { view } = this.state;
     const consensus = config.store === undefined ? messenger : undefined;
     const managers = new Managers({ store, view, consensus, fence, time, logger });

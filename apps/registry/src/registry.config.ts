@@ -1,13 +1,13 @@
 // Settings of the registry: SKEIN_REPLICA_ID, SKEIN_DATA_DIR, …
 
 import { idSchema } from '@skein/contracts';
-import { defaultHostLeaseMs, defaultMaxKeyAgeMs, type StandingToken } from '@skein/registry';
+import { defaultHostLeaseMs, defaultMaxKeyAgeMs, type ConfiguredToken } from '@skein/registry';
 import { jsonText, wholeNumber } from '@skein/service-boot';
 import * as z from 'zod';
 
 const yearMs = 365 * 86_400_000;
-const maxStandingTokens = 1_024;
-const standingTokenSchema = z.strictObject({
+const maxConfiguredTokens = 1_024;
+const configuredTokenSchema = z.strictObject({
   id: idSchema,
   digest: z
     .string()
@@ -52,7 +52,7 @@ export const registryConfigSchema = z.object({
    * needs `uses`. With `"declares": true`, the Docker engines of its hosts may create networks.
    */
   joinTokens: jsonText()
-    .pipe(z.array(standingTokenSchema).max(maxStandingTokens))
-    .optional() as z.ZodType<StandingToken[] | undefined, string | undefined>,
+    .pipe(z.array(configuredTokenSchema).max(maxConfiguredTokens))
+    .optional() as z.ZodType<ConfiguredToken[] | undefined, string | undefined>,
 });
 export type RegistryConfig = Readonly<z.output<typeof registryConfigSchema>>;

@@ -40,10 +40,10 @@ describe('the files of an authority', () => {
     const [admin] = JSON.parse(valueOf(files['gateway.env'], 'SKEIN_TOKENS'));
     const token = valueOf(files['client.env'], 'SKEIN_TOKEN');
     expect(admin).toEqual({ name: 'authority', role: 'admin', token: digestOf(token) });
-    const [standing] = JSON.parse(valueOf(files['registry.env'], 'SKEIN_JOIN_TOKENS'));
+    const [configured] = JSON.parse(valueOf(files['registry.env'], 'SKEIN_JOIN_TOKENS'));
     const [, id, secret = ''] =
       /^skein-join-([a-z0-9]+)-(.+)$/.exec(valueOf(files['agent.env'], 'SKEIN_JOIN_TOKEN')) ?? [];
-    expect(standing).toMatchObject({ id, digest: digestOf(secret) });
+    expect(configured).toMatchObject({ id, digest: digestOf(secret) });
     expect(files['registry.env']).not.toContain(secret);
     expect(files['gateway.env']).not.toContain(token);
   });

@@ -43,7 +43,7 @@ export function joinTokenOf(secret: string, host: string) {
   return {
     text: `skein-join-${id}-${own}`,
     // The host runs services too, so its engine may create networks.
-    standing: { id, digest, host, declares: true },
+    configured: { id, digest, host, declares: true },
   };
 }
 
@@ -57,11 +57,11 @@ export function registrySettings(
   voters: readonly string[],
   further: readonly object[] = [],
 ): Settings {
-  const own = voters.map((id) => joinTokenOf(keys.joinToken.secret, id).standing);
-  const standing = [...further, ...own];
+  const own = voters.map((id) => joinTokenOf(keys.joinToken.secret, id).configured);
+  const configured = [...further, ...own];
   return {
     SKEIN_NATS_ACCOUNT: hostSigningOf(keys, 0).account,
-    SKEIN_JOIN_TOKENS: standing.length === 0 ? undefined : JSON.stringify(standing),
+    SKEIN_JOIN_TOKENS: configured.length === 0 ? undefined : JSON.stringify(configured),
   };
 }
 

@@ -58,7 +58,7 @@ export async function restoredHost(
     layout: host.layout,
   };
   const value = JSON.stringify({ managers: [own, ...others], rollout, removed });
-  const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).standing;
+  const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).configured;
   return {
     // The backup may be of an earlier release, whose services had other permissions.
     setup: await renewed({ host, access, manager: { secrets, certificate } }, nowMs),

@@ -83,7 +83,7 @@ function joinTokens({ bootId, hosts, joinSecrets }: LocalLayout) {
     const secret = joinSecrets[host] ?? '';
     return {
       host,
-      standing: { id, digest: digestOf(secret), host, declares: true },
+      configured: { id, digest: digestOf(secret), host, declares: true },
       text: `skein-join-${id}-${secret}`,
     };
   });
@@ -95,7 +95,7 @@ function joiningEnv({ layout, dataDir }: ProcessListOptions): Record<string, str
   return {
     SKEIN_HOST_SIGNING_KEY: hostSigningKeyFile(dataDir),
     SKEIN_NATS_ACCOUNT: hostSigningOf(authority, 0).account,
-    SKEIN_JOIN_TOKENS: JSON.stringify(joinTokens(layout).map(({ standing }) => standing)),
+    SKEIN_JOIN_TOKENS: JSON.stringify(joinTokens(layout).map(({ configured }) => configured)),
     ...(credentialTtlMs === undefined ? {} : { SKEIN_CREDENTIAL_TTL_MS: String(credentialTtlMs) }),
   };
 }

@@ -4,7 +4,7 @@ export { domainOf, startDomain, type Domain, type DomainParts } from './domain';
 export { agentPrograms, fenced, type Program } from './feeds/agent-programs';
 export { defaultHostLeaseMs } from './hosts/host-lease';
 export { defaultMaxKeyAgeMs } from './tunnel/key-rotation';
-export { JoinService, type HostSigner, type StandingToken } from './joining/join-service';
+export { JoinService, type HostSigner, type ConfiguredToken } from './joining/join-service';
 export { Managers } from './managers/managers';
 export { ProblemList } from './problems/problem-list';
 export { ActiveReplica } from './active-replica';

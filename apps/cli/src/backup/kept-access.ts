@@ -48,12 +48,12 @@ function tokens(backup: Records, today: Records): Correction[] {
 function joinTokens(backup: Records, today: Records): Correction[] {
   const ended = valuesBelow<JoinTokenRecord>(backup, keys.joinTokens).flatMap((before) => {
     const key = keys.joinToken(before.id);
-    const isStanding = before.created.request === 'configuration';
+    const isConfigured = before.created.request === 'configuration';
     const now = valueAt<JoinTokenRecord>(today, key);
-    if (now === undefined && isStanding) return [];
+    if (now === undefined && isConfigured) return [];
     const after = now ?? { ...before, isRevoked: true };
     if (after.isRevoked === before.isRevoked && after.usesLeft >= before.usesLeft) return [];
-    const lease = isStanding && after.isRevoked ? undefined : backup.get(key)?.lease;
+    const lease = isConfigured && after.isRevoked ? undefined : backup.get(key)?.lease;
     const isNews = now?.isRevoked === true && before.isRevoked !== true;
     const texts = isNews ? [`join token ${before.id}`] : [];
     return { write: { ...put(key, after), ...(lease !== undefined && { lease }) }, texts };

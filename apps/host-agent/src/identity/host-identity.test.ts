@@ -130,7 +130,7 @@ describe('a host whose key the cluster does not know', () => {
     scene.facts = { isRemoved: true, wasManager: true };
     scene.saved.credential = 'jwt-0';
     scene.answers = ['host_not_joined', 'jwt-1'];
-    await scene.identity('standing').obtain();
+    await scene.identity('configured').obtain();
     expect([scene.asked, scene.removals]).toEqual([['renew', 'renew'], ['host_removed']]);
   });
 });

@@ -115,9 +115,9 @@ export class HostIdentity {
       const { code, message, facts } = SkeinError.from(thrown);
       if (code !== 'host_not_joined') throw thrown;
       // Invariant (P13): a manager's own registry would accept the token in its settings again.
-      const standing = facts['wasManager'] === true ? undefined : joinToken;
+      const configured = facts['wasManager'] === true ? undefined : joinToken;
       let refusal: unknown = thrown;
-      for (const token of [standing, saved.joinToken].filter((each) => each !== undefined)) {
+      for (const token of [configured, saved.joinToken].filter((each) => each !== undefined)) {
         try {
           return await client.join(token);
         } catch (refused) {

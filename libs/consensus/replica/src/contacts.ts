@@ -11,15 +11,15 @@ import {
   type RaftStatus,
   type Configuration,
 } from '@skein/raft';
-import { standingMs } from './standings';
-import type { MemberStanding, ReplicaFact, ReplicaNotice } from './types';
+import { reportEveryMs } from './member-reports';
+import type { MemberReport, ReplicaFact, ReplicaNotice } from './types';
 
 export interface ContactsPorts {
   status(): RaftStatus;
   nowMs(): number;
   tell(to: NodeId, notice: ReplicaNotice): void;
   checkConnection(peer: NodeId): void;
-  own(): MemberStanding;
+  own(): MemberReport;
   said(fact: ReplicaFact): void;
 }
 
@@ -61,7 +61,7 @@ export class Contacts {
     this.silentTicks += 1;
     if (this.silentTicks === this.checkAfterTicks) this.ports.checkConnection(this.leader);
     if (nowMs < this.tellAt) return;
-    this.tellAt = nowMs + standingMs;
+    this.tellAt = nowMs + reportEveryMs;
     this.ports.tell(this.leader, { kind: 'standing', ...this.ports.own() });
   }
 

@@ -10,9 +10,9 @@ import { ReadRounds } from './read-rounds';
 import { Rest } from './rest';
 import type { ReplicaSettings } from './settings';
 import { Snapshots } from './snapshots';
-import { Standings } from './standings';
+import { MemberReports } from './member-reports';
 import { Transfers } from './transfers';
-import type { Answer, MemberStanding, ReplicaFact, ReplicaPorts } from './types';
+import type { Answer, MemberReport, ReplicaFact, ReplicaPorts } from './types';
 import { Contacts } from './contacts';
 
 /** What the parts can use of the replica core. */
@@ -25,7 +25,7 @@ export interface CoreAccess {
   submit(request: StoreRequest, answer: Answer<StoreReply>): void;
   defer(): void;
   isReplaying(): boolean;
-  ownStanding(): MemberStanding;
+  ownReport(): MemberReport;
   said(fact: ReplicaFact): void;
 }
 
@@ -35,7 +35,7 @@ export interface Parts {
   readonly leaderTasks: LeaderTasks;
   readonly snapshots: Snapshots;
   readonly members: Members;
-  readonly standings: Standings;
+  readonly reports: MemberReports;
   readonly transfers: Transfers;
   readonly contacts: Contacts;
   readonly patience: Patience;
@@ -50,7 +50,7 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
   const said = (fact: ReplicaFact): void => whole.said(fact);
   const defer = (): void => whole.defer();
   const appliedIndex = (): number => store().appliedIndex;
-  const own = (): MemberStanding => whole.ownStanding();
+  const own = (): MemberReport => whole.ownReport();
   const reads = new ReadRounds({
     ask: (context, leaseNowMs) => {
       const question = { kind: 'readIndex', context } as const;
@@ -73,7 +73,7 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
     },
     settings,
   );
-  const standings = new Standings({
+  const reports = new MemberReports({
     own,
     voters: () => status().configuration.incoming,
     protocolVersion: () => store().status.protocolVersion,
@@ -115,11 +115,11 @@ export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
       },
       settings.promotesLearners,
     ),
-    standings,
+    reports,
     rest: new Rest(settings, {
       status,
       nowMs,
-      standingOf: (member) => standings.of(member),
+      reportOf: (member) => reports.of(member),
       patience: () => patience.electionFactor,
       pauseTicks: (untilMs) => ports.pauseTicks(untilMs),
     }),

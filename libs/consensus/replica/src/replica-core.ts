@@ -42,7 +42,7 @@ import { startTask } from './snapshots';
 import { StepLoop } from './step-loop';
 import {
   type Answer,
-  type MemberStanding,
+  type MemberReport,
   type ReplicaListener,
   type ReplicaNotice,
   type ReplicaPorts,
@@ -92,7 +92,7 @@ export class ReplicaCore {
         submit: (request, answer) => this.submit(request, answer),
         defer: () => this.defer(),
         isReplaying: () => this.current.appliedIndex < replayTo,
-        ownStanding: () => this.ownStanding(),
+        ownReport: () => this.ownReport(),
         said: (fact) => this.listener?.said(fact),
       },
       restored,
@@ -133,8 +133,8 @@ export class ReplicaCore {
   }
 
   /** On the leader: a member's last report about itself. */
-  standingOf(member: NodeId): MemberStanding | undefined {
-    return member === this.settings.id ? this.ownStanding() : this.parts.standings.of(member);
+  reportOf(member: NodeId): MemberReport | undefined {
+    return member === this.settings.id ? this.ownReport() : this.parts.reports.of(member);
   }
 
   /** Members heard from within the last `withinMs`, including this one. */
@@ -246,7 +246,7 @@ export class ReplicaCore {
 
   heard(notice: ReplicaNotice): void {
     if (this.loop.hasEnded) return;
-    if (notice.kind === 'standing') this.parts.standings.heard(notice, this.ports.clock.nowMs());
+    if (notice.kind === 'standing') this.parts.reports.heard(notice, this.ports.clock.nowMs());
     else if (notice.kind === 'removed') {
       this.loop.guard(() => this.parts.contacts.toldRemoved(notice.index));
     }
@@ -335,7 +335,7 @@ export class ReplicaCore {
     this.parts.members.tick(nowMs, this.leaderTasks.isLeading);
     if (this.leaderTasks.isLeading) {
       this.leaderTasks.tick(nowMs);
-      this.parts.standings.tick(nowMs);
+      this.parts.reports.tick(nowMs);
     }
     this.listener?.tick(nowMs);
   }
@@ -414,7 +414,7 @@ export class ReplicaCore {
     const isOwnTermOpened = entry.kind === 'noop' && entry.term === this.term && this.isLeader;
     if (!isOwnTermOpened) return;
     this.leaderTasks.start();
-    this.parts.standings.takeOffice();
+    this.parts.reports.takeOffice();
     this.listener?.becameLeader(this.term);
   }
 
@@ -426,7 +426,7 @@ export class ReplicaCore {
     if (wasLeading) this.listener?.steppedDown();
   }
 
-  private ownStanding(): MemberStanding {
+  private ownReport(): MemberReport {
     const { id, protocolMax, version, priority } = this.settings;
     return {
       from: id,

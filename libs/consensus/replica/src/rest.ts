@@ -6,12 +6,12 @@
 import type { NodeId, RaftMessage, RaftStatus } from '@skein/raft';
 import { isLeaders } from './contacts';
 import type { ReplicaSettings } from './settings';
-import type { MemberStanding } from './types';
+import type { MemberReport } from './types';
 
 export interface RestPorts {
   status(): RaftStatus;
   nowMs(): number;
-  standingOf(member: NodeId): MemberStanding | undefined;
+  reportOf(member: NodeId): MemberReport | undefined;
   /** The factor of the election timeout. */
   patience(): number;
   pauseTicks(untilMs: number): void;
@@ -152,7 +152,7 @@ export class Rest {
     if (role !== 'leader' || appliedIndex < lastIndex || transferringTo !== null) return 0;
     const accepted = peers.map(({ id, isActive, isRecovering = false, matchIndex }) => {
       const isCurrent = isActive && !isRecovering && matchIndex === lastIndex;
-      return isCurrent ? (this.ports.standingOf(id)?.restMs ?? 0) : 0;
+      return isCurrent ? (this.ports.reportOf(id)?.restMs ?? 0) : 0;
     });
     return Math.min(this.acceptedMs, ...accepted);
   }

@@ -51,7 +51,7 @@ export interface LogPort {
 /** Messages between replicas besides Raft's. They may be lost. */
 export type ReplicaNotice =
   /** A member's report to the leader, about once a second. */
-  | ({ readonly kind: 'standing' } & MemberStanding)
+  | ({ readonly kind: 'standing' } & MemberReport)
   /** To a replica that asks for votes but is no member: it is not in the configuration at `index`. */
   | { readonly kind: 'removed'; readonly from: NodeId; readonly index: number }
   /**
@@ -64,7 +64,7 @@ export type ReplicaNotice =
       readonly asks: boolean;
     };
 
-export interface MemberStanding {
+export interface MemberReport {
   readonly from: NodeId;
   /** The newest protocol version that the program supports. */
   readonly protocolMax: number;

@@ -133,13 +133,13 @@ describe('a join token', () => {
   it('determines whether the engines of its hosts may create networks', async () => {
     await join((await create()).token, 'h1');
     await join((await create({ declares: true })).token, 'h2');
-    const digest = 'digest of the-standing-secret';
-    const standing = [{ id: 's1', digest, uses: 2, declares: true as const }];
+    const digest = 'digest of the-configured-secret';
+    const configured = [{ id: 's1', digest, uses: 2, declares: true as const }];
     await join(
-      'skein-join-s1-the-standing-secret',
+      'skein-join-s1-the-configured-secret',
       'h3',
       'key-of-h3',
-      joinServiceWith({ standing }),
+      joinServiceWith({ configured }),
     );
     const may = (host: string, service = joinServiceWith()) =>
       codeOf(service.demandDeclares(host, context()));
@@ -169,9 +169,9 @@ describe('a join token', () => {
   });
 
   it('in the configuration can be used once', async () => {
-    const digest = 'digest of a-standing-secret';
-    const service = joinServiceWith({ standing: [{ id: 'standing', digest, host: 'h1' }] });
-    const token = 'skein-join-standing-a-standing-secret';
+    const digest = 'digest of a-configured-secret';
+    const service = joinServiceWith({ configured: [{ id: 'configured', digest, host: 'h1' }] });
+    const token = 'skein-join-configured-a-configured-secret';
     expect(await codeOf(join(token, 'h2', 'k', service))).toBe('join_token_for_other_host');
     expect(await codeOf(join(token, 'h1', 'k', service))).toBe('ok');
     await store.delete({ key: keys.hostIdentity('h1') });
@@ -179,9 +179,9 @@ describe('a join token', () => {
   });
 
   it('in the configuration without a host admits as many hosts as configured, and replaces no key', async () => {
-    const digest = 'digest of a-standing-secret';
-    const service = joinServiceWith({ standing: [{ id: 'standing', digest, uses: 2 }] });
-    const token = 'skein-join-standing-a-standing-secret';
+    const digest = 'digest of a-configured-secret';
+    const service = joinServiceWith({ configured: [{ id: 'configured', digest, uses: 2 }] });
+    const token = 'skein-join-configured-a-configured-secret';
     expect(await codeOf(join(token, 'h1', 'k1', service))).toBe('ok');
     expect(await codeOf(join(token, 'h1', 'another', service))).toBe('host_already_joined');
     now += 29 * 24 * hourMs;
@@ -263,7 +263,7 @@ describe('the check before a join', () => {
 it('keeps a token of the configuration revoked when the lease of its uses ends', async () => {
   const secret = 'a-secret-of-the-configuration';
   const service = joinServiceWith({
-    standing: [{ id: 's', digest: `digest of ${secret}`, uses: 9 }],
+    configured: [{ id: 's', digest: `digest of ${secret}`, uses: 9 }],
   });
   await join(`skein-join-s-${secret}`, 'h1', 'key', service);
   await service.revoke({ id: 's' }, context());

@@ -40,7 +40,7 @@ export interface HostSigner {
 }
 
 /** A token in the configuration, for the hosts of a local cluster or a Compose project. */
-export interface StandingToken {
+export interface ConfiguredToken {
   readonly id: string;
   readonly digest: string;
   /** The only host that may use the token, once, within a day. Default: `uses` hosts with any free id may use it each month. */
@@ -53,13 +53,13 @@ export interface StandingToken {
 export interface JoinServiceOptions extends Needs<'store' | 'fence' | 'time' | 'ids'> {
   /** Undefined: this cluster signs no credentials and admits any host. */
   readonly signer?: HostSigner | undefined;
-  readonly standing?: readonly StandingToken[] | undefined;
+  readonly configured?: readonly ConfiguredToken[] | undefined;
 }
 
 const dayMs = 86_400_000;
 /** The record of an ended token is kept for this long, to report why it was refused. */
 const rememberMs = dayMs;
-const rememberStandingMs = 30 * dayMs;
+const rememberConfiguredMs = 30 * dayMs;
 const tokenIdLength = 8;
 const maxAttempts = 4;
 const concurrentChanges = 'Too many concurrent changes of the join token';
@@ -130,10 +130,10 @@ export class JoinService {
       }
       const record: JoinTokenRecord = { ...found.record, isRevoked: true };
       // Without its record, a token of the configuration would be usable again.
-      const isStanding = this.options.standing?.some((given) => given.id === id) === true;
+      const isConfigured = this.options.configured?.some((given) => given.id === id) === true;
       const { store, fence } = this.options;
       const compare = [fence(), unchanged(keys.joinToken(id), found.revision)];
-      const success = [putToken(record, isStanding ? undefined : found.lease)];
+      const success = [putToken(record, isConfigured ? undefined : found.lease)];
       const result = await commitAuthored(store, { compare, success }, { context });
       return result.succeeded ? { revision: result.revision } : outdated(concurrentChanges);
     });
@@ -226,7 +226,7 @@ export class JoinService {
     const { id, usesLeft } = token.record;
     const identityKey = keys.hostIdentity(identity.record.host);
     const lease =
-      token.revision === 0 ? await this.#remember(id, rememberStandingMs, context) : token.lease;
+      token.revision === 0 ? await this.#remember(id, rememberConfiguredMs, context) : token.lease;
     const compare = [
       fence(),
       unchanged(keys.joinToken(id), token.revision),
@@ -249,13 +249,13 @@ export class JoinService {
   async #token(id: string, context: RequestContext): Promise<Found<JoinTokenRecord> | undefined> {
     const kv = await this.options.store.get(keys.joinToken(id), { context });
     if (kv !== undefined) return found(kv, tokenOf(kv.value));
-    const standing = this.options.standing?.find((given) => given.id === id);
-    if (standing === undefined) return undefined;
+    const configured = this.options.configured?.find((given) => given.id === id);
+    if (configured === undefined) return undefined;
     const now = this.options.time.wallMs();
     const created = { request: 'configuration', at: now };
-    const { digest, host, uses = 1, declares } = standing;
+    const { digest, host, uses = 1, declares } = configured;
     // When the record of a token without a host expires, all its uses are available again.
-    const ttlMs = host === undefined ? rememberStandingMs : dayMs;
+    const ttlMs = host === undefined ? rememberConfiguredMs : dayMs;
     const bound = { host, declares };
     const record = { id, digest, ...bound, uses, usesLeft: uses, expiresAt: now + ttlMs, created };
     return { record, revision: 0 };

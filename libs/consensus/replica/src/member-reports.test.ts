@@ -1,12 +1,12 @@
 // How the leader evaluates the reports of members: which state differs, and since when.
 
 import { describe, expect, it } from '@jest/globals';
-import { Standings } from './standings';
-import type { MemberStanding, ReplicaFact, StateHashPoint } from './types';
+import { MemberReports } from './member-reports';
+import type { MemberReport, ReplicaFact, StateHashPoint } from './types';
 
 const points = (...hashes: [number, string][]): StateHashPoint[] =>
   hashes.map(([appliedIndex, hash]) => ({ appliedIndex, hash }));
-const standing = (from: string, hashPoints: StateHashPoint[], protocolMax = 2): MemberStanding => ({
+const report = (from: string, hashPoints: StateHashPoint[], protocolMax = 2): MemberReport => ({
   from,
   protocolMax,
   version: '',
@@ -20,8 +20,8 @@ function leading(own: StateHashPoint[], voters = ['r1', 'r2', 'r3']) {
   const accused: string[] = [];
   const facts: ReplicaFact[] = [];
   const agreed: number[] = [];
-  const standings = new Standings({
-    own: () => standing('r1', own),
+  const reports = new MemberReports({
+    own: () => report('r1', own),
     voters: () => voters,
     protocolVersion: () => 1,
     hashPoints: () => own,
@@ -29,51 +29,51 @@ function leading(own: StateHashPoint[], voters = ['r1', 'r2', 'r3']) {
     raiseCorrupt: (replica) => accused.push(replica),
     said: (fact) => facts.push(fact),
   });
-  return { standings, accused, facts, agreed };
+  return { reports, accused, facts, agreed };
 }
 
 describe('states of members', () => {
   it('are compared only at entries that both replicas have applied', () => {
-    const { standings, accused } = leading(points([1_000, 'a'], [2_000, 'b']));
-    standings.heard(standing('r2', points([1_000, 'a'], [3_000, 'x'])), 0);
-    standings.tick(0);
+    const { reports, accused } = leading(points([1_000, 'a'], [2_000, 'b']));
+    reports.heard(report('r2', points([1_000, 'a'], [3_000, 'x'])), 0);
+    reports.tick(0);
     expect(accused).toEqual([]);
   });
 
   it('are reported once if they differ, and the replica that differs from the others is named', () => {
-    const { standings, accused, facts } = leading(points([1_000, 'a']));
-    standings.heard(standing('r2', points([1_000, 'b'])), 0);
-    standings.tick(0);
-    standings.tick(1);
+    const { reports, accused, facts } = leading(points([1_000, 'a']));
+    reports.heard(report('r2', points([1_000, 'b'])), 0);
+    reports.tick(0);
+    reports.tick(1);
     expect(accused).toEqual(['r2']);
     expect(facts).toEqual([
       { kind: 'stateDiffers', replica: 'r2', appliedIndex: 1_000, hashes: { r1: 'a', r2: 'b' } },
     ]);
     const alone = leading(points([1_000, 'a']));
-    for (const id of ['r2', 'r3']) alone.standings.heard(standing(id, points([1_000, 'b'])), 0);
-    alone.standings.tick(0);
+    for (const id of ['r2', 'r3']) alone.reports.heard(report(id, points([1_000, 'b'])), 0);
+    alone.reports.tick(0);
     expect(new Set(alone.accused)).toEqual(new Set(['r1']));
   });
 });
 
 describe('the protocol', () => {
   it('is raised once every voter has reported that it supports the version', () => {
-    const { standings, agreed } = leading([]);
-    standings.heard(standing('r2', [], 2), 0);
-    standings.tick(0);
+    const { reports, agreed } = leading([]);
+    reports.heard(report('r2', [], 2), 0);
+    reports.tick(0);
     expect(agreed).toEqual([]);
-    standings.heard(standing('r3', [], 1), 0);
-    standings.tick(0);
+    reports.heard(report('r3', [], 1), 0);
+    reports.tick(0);
     expect(agreed).toEqual([]);
-    standings.heard(standing('r3', [], 2), 0);
-    standings.tick(0);
+    reports.heard(report('r3', [], 2), 0);
+    reports.tick(0);
     expect(agreed).toEqual([2]);
   });
 
   it('is not raised because of old reports', () => {
-    const { standings, agreed } = leading([]);
-    for (const id of ['r2', 'r3']) standings.heard(standing(id, []), 0);
-    standings.tick(60_000);
+    const { reports, agreed } = leading([]);
+    for (const id of ['r2', 'r3']) reports.heard(report(id, []), 0);
+    reports.tick(60_000);
     expect(agreed).toEqual([]);
   });
 });

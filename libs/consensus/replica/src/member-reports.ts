@@ -2,15 +2,15 @@
 // and compares the hashes of their states.
 
 import type { NodeId } from '@skein/raft';
-import type { MemberStanding, ReplicaFact, StateHashPoint } from './types';
+import type { MemberReport, ReplicaFact, StateHashPoint } from './types';
 
 /** Interval of a member's reports. It also reports at once when it finds a new leader. */
-export const standingMs = 1_000;
+export const reportEveryMs = 1_000;
 /** Older reports are ignored. */
-const standingTtlMs = 10_000;
+const reportTtlMs = 10_000;
 
-export interface StandingsPorts {
-  own(): MemberStanding;
+export interface MemberReportsPorts {
+  own(): MemberReport;
   voters(): readonly NodeId[];
   protocolVersion(): number;
   hashPoints(): readonly StateHashPoint[];
@@ -19,21 +19,21 @@ export interface StandingsPorts {
   said(fact: ReplicaFact): void;
 }
 
-export class Standings {
-  private readonly byMember = new Map<NodeId, { standing: MemberStanding; toldAt: number }>();
+export class MemberReports {
+  private readonly byMember = new Map<NodeId, { report: MemberReport; toldAt: number }>();
   private isAgreeing = false;
   /** Reports are evaluated when one has arrived, and otherwise as often as they are sent. */
   private evaluateAt = 0;
   private accused = new Set<NodeId>();
 
-  constructor(private readonly ports: StandingsPorts) {}
+  constructor(private readonly ports: MemberReportsPorts) {}
 
-  of(member: NodeId): MemberStanding | undefined {
-    return this.byMember.get(member)?.standing;
+  of(member: NodeId): MemberReport | undefined {
+    return this.byMember.get(member)?.report;
   }
 
-  heard(standing: MemberStanding, nowMs: number): void {
-    this.byMember.set(standing.from, { standing, toldAt: nowMs });
+  heard(report: MemberReport, nowMs: number): void {
+    this.byMember.set(report.from, { report, toldAt: nowMs });
     this.evaluateAt = 0;
   }
 
@@ -45,9 +45,9 @@ export class Standings {
 
   tick(nowMs: number): void {
     if (nowMs < this.evaluateAt) return;
-    this.evaluateAt = nowMs + standingMs;
+    this.evaluateAt = nowMs + reportEveryMs;
     for (const [member, { toldAt }] of this.byMember) {
-      if (nowMs - toldAt > standingTtlMs) this.byMember.delete(member);
+      if (nowMs - toldAt > reportTtlMs) this.byMember.delete(member);
     }
     this.agree();
     this.compare();
@@ -69,9 +69,9 @@ export class Standings {
   /** Compares this replica with each other one at the newest point that both have. */
   private compare(): void {
     const own = this.ports.own();
-    for (const [member, { standing }] of this.byMember) {
+    for (const [member, { report }] of this.byMember) {
       if (this.accused.has(member)) continue;
-      const differing = differenceOf(this.ports.hashPoints(), standing.hashPoints);
+      const differing = differenceOf(this.ports.hashPoints(), report.hashPoints);
       if (differing !== undefined) this.accuse(own.from, member, differing);
     }
   }
@@ -84,8 +84,8 @@ export class Standings {
     const hashes: Record<NodeId, string> = { [other]: hash };
     const own = hashAt(this.ports.hashPoints(), appliedIndex);
     if (own !== undefined) hashes[self] = own;
-    for (const [member, { standing }] of this.byMember) {
-      const theirs = hashAt(standing.hashPoints, appliedIndex);
+    for (const [member, { report }] of this.byMember) {
+      const theirs = hashAt(report.hashPoints, appliedIndex);
       if (theirs !== undefined) hashes[member] = theirs;
     }
     const agreeing = (each: string | undefined): number =>
