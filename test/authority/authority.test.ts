@@ -255,6 +255,6 @@ describe('a removed host', () => {
 /** The public key with which this host has joined. */
 function publicKeyOf(host: string): string {
   const folder = identityDir(stack.cluster.record.dataDir, host);
-  const [, claims = ''] = readFileSync(join(folder, 'host.jwt'), 'utf8').split('.');
-  return (JSON.parse(Buffer.from(claims, 'base64url').toString()) as { sub: string }).sub;
+  const [, payload = ''] = readFileSync(join(folder, 'host.jwt'), 'utf8').split('.');
+  return (JSON.parse(Buffer.from(payload, 'base64url').toString()) as { sub: string }).sub;
 }

@@ -117,16 +117,16 @@ describe('requests and answers', () => {
     provider.serve(report, answer);
     provider.serve(echo, answer);
     await provider.flush();
-    const claimed = headers();
-    claimed.set('Skein-Author', encodeURIComponent('{"kind":"root","name":"root"}'));
+    const forged = headers();
+    forged.set('Skein-Author', encodeURIComponent('{"kind":"root","name":"root"}'));
     const byHand = await raw.request(echo.subject(), '{"text":""}', {
       timeout: 5_000,
-      headers: claimed,
+      headers: forged,
     });
-    claimed.set('Skein-Timeout-Ms', '5000');
+    forged.set('Skein-Timeout-Ms', '5000');
     const ofHost = await raw.request(report.subject('h1'), '{"host":"h1"}', {
       timeout: 5_000,
-      headers: claimed,
+      headers: forged,
     });
     expect([byHand.json(), ofHost.json()]).toEqual([{ text: 'nats nats' }, { text: 'host h1' }]);
   });

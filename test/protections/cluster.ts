@@ -47,7 +47,7 @@ export const root: Caller = {
 
 export class Cluster {
   /** By host: what it reports besides its share. */
-  readonly claims = new Map<string, ShareEndpoint[]>();
+  readonly forged = new Map<string, ShareEndpoint[]>();
   /** What a row has to remember, such as a token. */
   noted = '';
   /** The options of the network in the Compose file. */
@@ -210,9 +210,9 @@ export class Cluster {
       if (contract === reportServicesContract) return { services: [] };
       if (contract !== reportEndpointsContract) throw new SkeinError('unavailable', 'No receiver');
       const own = kept.toShare().endpoints.filter(({ host }) => host === instance);
-      const claimed = this.claims.get(instance) ?? [];
-      const others = own.filter(({ id }) => !claimed.some((each) => each.id === id));
-      return { endpoints: [...others, ...claimed] };
+      const forged = this.forged.get(instance) ?? [];
+      const others = own.filter(({ id }) => !forged.some((each) => each.id === id));
+      return { endpoints: [...others, ...forged] };
     }) as World['askAgent'];
     await settled();
   }

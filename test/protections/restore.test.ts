@@ -74,7 +74,7 @@ describe('a report of a host', () => {
   const allowedOf = (name: string) =>
     cluster.world.view.endpoint(cluster.shop.id, name)?.allowedAddresses;
   const at = (last: number): string => cluster.shop.subnets[0]!.gateway.replace(/\d+$/, `${last}`);
-  const claim = (name: string, fields: Partial<ShareEndpoint> = {}): ShareEndpoint => ({
+  const forgedEndpoint = (name: string, fields: Partial<ShareEndpoint> = {}): ShareEndpoint => ({
     id: name,
     networkId: cluster.shop.id,
     host: 'h2',
@@ -87,7 +87,7 @@ describe('a report of a host', () => {
 
   it('gets no endpoint into a network that demands a label which the host lacks', async () => {
     await cluster.change({ labels: { hosts: 'trusted:zone=a' } });
-    cluster.claims.set('h2', [claim('intruder')]);
+    cluster.forged.set('h2', [forgedEndpoint('intruder')]);
     await restore(cluster, await cluster.backUp(), undefined);
     expect(names()).toEqual([]);
   });
@@ -96,7 +96,7 @@ describe('a report of a host', () => {
     await cluster.change({ labels: { hosts: 'trusted:zone=a' } });
     const backup = await cluster.backUp();
     await cluster.world.attach('shop', 'h2', { name: 'guest', allowedAddresses: [at(100)] });
-    cluster.claims.set('h2', [claim('intruder')]);
+    cluster.forged.set('h2', [forgedEndpoint('intruder')]);
     await restoreRunning(cluster, backup);
     expect([names(), allowedOf('guest')]).toEqual([['guest'], [at(100)]]);
     expect((await cluster.world.store.range({ key: keys.allVouched, prefix: true })).count).toBe(0);
@@ -111,9 +111,9 @@ describe('a report of a host', () => {
     await attach('h1', 'other');
     await settled();
     const allowedAddresses = ['192.168.0.0/16'];
-    cluster.claims.set('h2', [
-      claim('own', { allowedAddresses }),
-      claim('other', { allowedAddresses }),
+    cluster.forged.set('h2', [
+      forgedEndpoint('own', { allowedAddresses }),
+      forgedEndpoint('other', { allowedAddresses }),
     ]);
     await restoreRunning(cluster, await cluster.backUp());
     expect(names().toSorted()).toEqual(['other', 'own']);

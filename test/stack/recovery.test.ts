@@ -117,16 +117,16 @@ describe('recovery', () => {
           stack.call('POST', path, body, { 'idempotency-key': `resumed-${at}` }),
         ),
       );
-    const claims = async (): Promise<number> => {
+    const locks = async (): Promise<number> => {
       const { body } = await stack.call('GET', '/v1/kv?prefix=/skein/idempotency/');
       return (body.kvs as unknown[]).length;
     };
-    const claimed = (await claims()) + requests.length;
+    const locked = (await locks()) + requests.length;
     await stack.cluster.control.call('signal', { process: 'ipam', signal: 'SIGSTOP' });
     const cutOff = sendAll().catch(() => undefined);
-    await eventually(async () => expect(await claims()).toBeGreaterThanOrEqual(claimed));
+    await eventually(async () => expect(await locks()).toBeGreaterThanOrEqual(locked));
     // One more round trip, after which the gateway has passed on all requests.
-    await claims();
+    await locks();
     await kill('gateway');
     await stack.cluster.control.call('signal', { process: 'ipam', signal: 'SIGCONT' });
     expect(await cutOff).toBeUndefined();

@@ -68,8 +68,8 @@ async function signedAgain(secrets: ManagerSecrets): Promise<ManagerSecrets> {
 }
 
 function permissionsIn(credentials: string): string | undefined {
-  const [, claims] = /^[\w-]+\.([\w-]+)\.[\w-]+$/m.exec(credentials) ?? [];
-  if (claims === undefined) return undefined;
-  const { nats } = JSON.parse(Buffer.from(claims, 'base64url').toString()) as { nats: unknown };
+  const [, payload] = /^[\w-]+\.([\w-]+)\.[\w-]+$/m.exec(credentials) ?? [];
+  if (payload === undefined) return undefined;
+  const { nats } = JSON.parse(Buffer.from(payload, 'base64url').toString()) as { nats: unknown };
   return JSON.stringify(nats);
 }

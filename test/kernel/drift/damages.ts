@@ -122,7 +122,7 @@ export function damagesOf(object: KernelObject): Damages {
       };
     }
     // A program's socket and a stray flow have their own scenarios.
-    case 'claim':
+    case 'portCheck':
     case 'translation':
       return {};
     case 'table':

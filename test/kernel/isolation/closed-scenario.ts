@@ -105,9 +105,9 @@ async function impostors(h1: HostProcess) {
   await heard({ from: 'c', to: 'a' }, hello('10.1.0.66'));
   await heard({ from: 'c', to: 'a', at: '::' }, hello('fd00:1::66'));
   const known = (text: string) => /lladdr/.test(sh(`ip -n c neigh show ${text}`));
-  observed['claimed by arp'] = known('10.1.0.66');
-  observed['claimed by advertisement'] = known('fd00:1::66');
-  observed['claims counted'] = (await drops()) > counted;
+  observed['forged by arp'] = known('10.1.0.66');
+  observed['forged by advertisement'] = known('fd00:1::66');
+  observed['forgeries counted'] = (await drops()) > counted;
   sh(`ip -n a addr del 10.1.0.66/24 dev eth0; ip -n a addr del fd00:1::66/64 dev eth0
     ip -n a link set eth0 address 02:42:0a:01:00:07`);
   observed['other mac'] = await heard({ from: 'a', to: 'b' }, hello('10.1.0.6'));

@@ -116,7 +116,10 @@ function devices(backup: Records, today: Records): Correction[] {
   });
 }
 
-/** Lets the registry tell what an operator has attached or allowed since the backup from what a host only claims. */
+/**
+ * Lets the registry tell what an operator has attached or allowed since the backup from what a host
+ * only reports.
+ */
 function vouchedEndpoints(backup: Records, today: Records): Correction[] {
   const all = valuesBelow<EndpointRecord>(today, keys.allEndpoints);
   return all.flatMap((endpoint) => {

@@ -23,8 +23,8 @@ export interface PingCount {
 }
 
 /** Throws if a check of a step fails. The message contains what was observed. */
-export function must(claim: boolean, seen: string): asserts claim {
-  if (!claim) throw new Error(seen);
+export function must(condition: boolean, seen: string): asserts condition {
+  if (!condition) throw new Error(seen);
 }
 
 export const hosts = ['h1', 'h2', 'h3'];

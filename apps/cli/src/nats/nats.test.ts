@@ -52,9 +52,9 @@ async function writeManager(secrets: ManagerSecrets): Promise<void> {
   );
 }
 
-function writtenClaims(): { nats: { pub: { allow: string[] } } } {
-  const [, claims = ''] = parseCredentials(readFileSync(output, 'utf8')).jwt().split('.');
-  return JSON.parse(Buffer.from(claims, 'base64url').toString());
+function writtenPayload(): { nats: { pub: { allow: string[] } } } {
+  const [, payload = ''] = parseCredentials(readFileSync(output, 'utf8')).jwt().split('.');
+  return JSON.parse(Buffer.from(payload, 'base64url').toString());
 }
 
 beforeAll(async () => {
@@ -71,7 +71,7 @@ it('writes credentials that end, for their owner only, and prints the command th
   jest.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000);
   await credentials(new Output(false), { output, ttl: '1d' }, root, note);
   await credentials(new Output(false), { output, ttl: '2h' }, root, note);
-  expect(writtenClaims()).toMatchObject({
+  expect(writtenPayload()).toMatchObject({
     name: 'viewer',
     exp: 1_800_007_200,
   });
@@ -88,7 +88,7 @@ it('allows a request to all services only when no server passes it on to hosts',
   const mayAskAll = async (secrets: ManagerSecrets): Promise<boolean> => {
     await writeManager(secrets);
     await credentials(new Output(false), { output, ttl: '1d' }, root, note);
-    return writtenClaims().nats.pub.allow.includes('$SRV.INFO');
+    return writtenPayload().nats.pub.allow.includes('$SRV.INFO');
   };
   const { rootKeys, secrets, access } = cluster;
   const withListedHosts = await managerSecretsOf({ ...secrets.keys, ...rootKeys }, secrets.issuer);

@@ -287,10 +287,10 @@ describe('bigSum', () => {
   });
 });
 
-it('every POST that claims an idempotency key can be resumed', () => {
-  const claiming = routes.filter(
+it('every POST that locks an idempotency key can be resumed', () => {
+  const locking = routes.filter(
     ({ method, isUnkeyed, commitsKey }) =>
       method === 'POST' && isUnkeyed !== true && commitsKey !== true,
   );
-  expect(claiming.filter(({ resume }) => resume === undefined)).toEqual([]);
+  expect(locking.filter(({ resume }) => resume === undefined)).toEqual([]);
 });

@@ -38,7 +38,7 @@ function send(options: { fingerprint?: string; fails?: SkeinError } = {}) {
   });
 }
 
-describe('a request that claims its key', () => {
+describe('a request that locks its key', () => {
   it('is executed once, and a repetition is answered from the store', async () => {
     expect(await send()).toEqual({ stored: made, replayed: false });
     expect(await send()).toEqual({ stored: made, replayed: true });
@@ -120,7 +120,7 @@ describe('a request without an answer that can be resumed', () => {
     expect(await slow).toEqual({ stored: made, replayed: true });
   });
 
-  it('is not resumed if release 0.1 has made the claim', async () => {
+  it('is not resumed if release 0.1 has taken the lock', async () => {
     await send({ fails: new SkeinError('unknown_outcome', 'lost') }).catch(() => undefined);
     const [{ key = '', value = '' } = {}] = await records();
     await store.put({ key, value: value.replace(',"requestId":"r"', '') });

@@ -1,7 +1,8 @@
 // `Idempotency-Key`: a request is executed once for each key, and repetitions get the same answer. Where a request is one commit, the key
 // is part of it: a transaction of the store, or an attach, for which the registry commits the key. Then a crash cannot leave the outcome
-// unknown. Other requests claim the key before they run, and store the answer afterwards. A refused request had no effect, so its claim
-// is deleted. If the outcome is unknown, the claim stays, and a repetition resumes the request (resume.ts).
+// unknown. Other requests lock the key before they run, and store the answer afterwards. A refused
+// request had no effect, so its lock is deleted. If the outcome is unknown, the lock stays, and a
+// repetition resumes the request (resume.ts).
 
 import { createHash, randomUUID } from 'node:crypto';
 import {
@@ -37,8 +38,8 @@ const waitForFirstMs = 10_000;
 /** The same if the request can be resumed. That is safe while the first one still runs, but more work. */
 const resumeAfterMs = 2_000;
 const pollMs = 100;
-/** An older claim was left by a gateway that has stopped. */
-const claimLimitMs = 60_000;
+/** An older lock was left by a gateway that has stopped. */
+const lockLimitMs = 60_000;
 
 /**
  * Errors of a transaction that may be possible without the record: if the store is full, if it has members of an older release, or if the
@@ -74,16 +75,16 @@ interface Earlier {
   readonly kv: KeyValue;
 }
 
-type ClaimRecord = Extract<IdempotencyRecord, { state: 'claimed' }>;
+type LockRecord = Extract<IdempotencyRecord, { state: 'claimed' }>;
 
-/** The claim of an earlier request that has no answer. */
+/** The lock of an earlier request that has no answer. */
 interface Unanswered {
-  readonly claim: ClaimRecord & { readonly requestId: string };
+  readonly lock: LockRecord & { readonly requestId: string };
   readonly kv: KeyValue;
 }
 
-/** This request has claimed the key, with this value. */
-interface Claim {
+/** This request has locked the key, with this value. */
+interface Lock {
   readonly once: RequestKey;
   readonly value: string;
   readonly execution: Execution;
@@ -131,7 +132,7 @@ export class Idempotency {
       const first = await this.#unlessUsed(once, withRecord(body, once), (each) =>
         run(each).catch(renameField(/^success\.0\./, '')),
       );
-      if ('claim' in first) throw unknownOutcome();
+      if ('lock' in first) throw unknownOutcome();
       if (!('record' in first)) return { reply: replyWithoutRecord(first), isReplayed: false };
       const reply = await earlierReply(first.record, first.kv, body, this.store);
       return { reply, isReplayed: true };
@@ -146,7 +147,10 @@ export class Idempotency {
     return { reply: stored.body as TransactionReply, isReplayed: replayed };
   }
 
-  /** Claims the key, executes the request and stores the answer. `canResume`: `answer` can continue an unanswered request. */
+  /**
+   * Locks the key, executes the request and stores the answer. `canResume`: `answer` can continue
+   * an unanswered request.
+   */
   async once(
     request: KeyedRequest,
     answer: (execution?: Execution) => Promise<StoredAnswer>,
@@ -154,39 +158,39 @@ export class Idempotency {
   ): Promise<{ stored: StoredAnswer; replayed: boolean }> {
     // A full store cannot take a key, but must still take deletes. It refuses any request that
     // needs space by itself.
-    const claim = await this.committing(request, (once) =>
-      this.#claim(once, request.requestId, canResume),
+    const lock = await this.committing(request, (once) =>
+      this.#lock(once, request.requestId, canResume),
     ).catch(undefinedIf('no_space'));
-    if (claim === undefined) return { stored: await answer(), replayed: false };
-    if ('record' in claim) return { stored: claim.record.answer, replayed: true };
+    if (lock === undefined) return { stored: await answer(), replayed: false };
+    if ('record' in lock) return { stored: lock.record.answer, replayed: true };
     let made: StoredAnswer;
     try {
-      made = await answer(claim.execution);
+      made = await answer(lock.execution);
     } catch (thrown) {
       // The error of a resumed request says nothing about its earlier attempts.
-      if (!hadNoEffect(thrown) || claim.execution.resumedFrom !== undefined) throw thrown;
-      if ((await this.#settle(claim, undefined)) === undefined) throw thrown;
+      if (!hadNoEffect(thrown) || lock.execution.resumedFrom !== undefined) throw thrown;
+      if ((await this.#settle(lock, undefined)) === undefined) throw thrown;
       // A repetition has resumed the request meanwhile, and its result may be the reason for the refusal.
       return this.once(request, answer, canResume);
     }
-    const other = await this.#settle(claim, made);
+    const other = await this.#settle(lock, made);
     if (other?.state === 'answered') return { stored: other.answer, replayed: true };
     return { stored: made, replayed: false };
   }
 
-  async #claim(once: RequestKey, requestId: string, canResume: boolean): Promise<Claim | Earlier> {
+  async #lock(once: RequestKey, requestId: string, canResume: boolean): Promise<Lock | Earlier> {
     const { request } = once;
     const owner = randomUUID();
-    const record: ClaimRecord = { state: 'claimed', request, owner, at: this.now(), requestId };
+    const record: LockRecord = { state: 'claimed', request, owner, at: this.now(), requestId };
     const value = JSON.stringify(record);
     const run: Run = (transaction) => this.store.txn(transaction);
     for (;;) {
       const first = await this.#unlessUsed(once, putRecord(once, value), run, canResume);
       if ('record' in first) return first;
-      if (!('claim' in first)) return { once, value, execution: { owner, requestId } };
-      const { claim, kv } = first;
-      // With another value, the first request can no longer delete the claim.
-      const execution = { ...claim, resumedFrom: claim.resumedFrom ?? kv.modRevision };
+      if (!('lock' in first)) return { once, value, execution: { owner, requestId } };
+      const { lock, kv } = first;
+      // With another value, the first request can no longer delete the lock.
+      const execution = { ...lock, resumedFrom: lock.resumedFrom ?? kv.modRevision };
       const resumed = JSON.stringify(execution);
       const { succeeded } = await run(ifHeld(kv.key, kv.value, putRecord(once, resumed))).catch(
         unknownIf('no_space'),
@@ -221,8 +225,8 @@ export class Idempotency {
       const { requestId } = record;
       const isDue = this.now() - Math.min(record.at, startedAt) >= resumeAfterMs;
       if (canResume && isDue && requestId !== undefined)
-        return { claim: { ...record, requestId }, kv };
-      if (this.now() - record.at > claimLimitMs) throw unknownOutcome();
+        return { lock: { ...record, requestId }, kv };
+      if (this.now() - record.at > lockLimitMs) throw unknownOutcome();
       if (this.now() - startedAt >= waitForFirstMs) {
         const message = 'The first request with this key is still in progress';
         throw new SkeinError('deadline_exceeded', message, { field: 'Idempotency-Key' });
@@ -231,12 +235,15 @@ export class Idempotency {
     }
   }
 
-  /** Stores the answer or deletes the claim; if the store fails, the claim stays. Returns the record if another attempt has changed it. */
+  /**
+   * Stores the answer or deletes the lock; if the store fails, the lock stays. Returns the record
+   * if another attempt has changed it.
+   */
   async #settle(
-    claim: Claim,
+    lock: Lock,
     answer: StoredAnswer | undefined,
   ): Promise<IdempotencyRecord | undefined> {
-    const { once, value, execution } = claim;
+    const { once, value, execution } = lock;
     const key = keys.idempotency(once.key);
     const record = { state: 'answered', request: once.request, answer };
     const operation: Operation =
@@ -245,7 +252,7 @@ export class Idempotency {
     const { kv, record: other } = recordIn(reply);
     const isResumed = other?.state === 'claimed' && other.owner === execution.owner;
     if (kv === undefined || answer === undefined || !isResumed) return other;
-    return this.#settle({ ...claim, value: kv.value }, answer);
+    return this.#settle({ ...lock, value: kv.value }, answer);
   }
 
   /** The keys of an hour share one lease. Errors are ignored, since another gateway may have granted it; only a full store counts. */

@@ -1,5 +1,6 @@
-// Resumes a request that has claimed its idempotency key but has no answer, for example because its gateway crashed. All attempts use the
-// ids of the first one. So a route can find its effect in the store's history, even if it has been undone since.
+// Resumes a request that has locked its idempotency key but has no answer, for example because its
+// gateway crashed. All attempts use the ids of the first one. So a route can find its effect in the
+// store's history, even if it has been undone since.
 
 import { createHash, randomUUID } from 'node:crypto';
 import {

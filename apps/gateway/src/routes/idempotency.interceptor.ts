@@ -28,7 +28,7 @@ export class IdempotencyInterceptor implements NestInterceptor {
   async intercept(host: ExecutionContext, next: CallHandler): Promise<Observable<unknown>> {
     const http = host.switchToHttp();
     const request = http.getRequest<FastifyRequest>();
-    // Nest runs pipes after interceptors, but an invalid request must not claim its key.
+    // Nest runs pipes after interceptors, but an invalid request must not lock its key.
     const input = this.inputs.transform(request);
     if (input.keyed === undefined) return next.handle();
     const route = routeOf(request);

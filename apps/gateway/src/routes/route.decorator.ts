@@ -85,7 +85,7 @@ export function Route<
 
 /** An interceptor costs time in each request, so a route gets only those that it needs. */
 function decoratorsOf(route: DeclaredRoute): MethodDecorator[] {
-  const claimsKey = takesKey(route) && route.commitsKey !== true;
+  const locksKey = takesKey(route) && route.commitsKey !== true;
   const hasHeaders = route.hasEtag === true || route.location !== undefined;
   return [
     mappings[route.method](fastifyPath(route.path)),
@@ -93,7 +93,7 @@ function decoratorsOf(route: DeclaredRoute): MethodDecorator[] {
     // For `routesOf`, and for Fastify's hooks.
     SetMetadata(routeKey, route),
     RouteConfig({ route }),
-    ...(claimsKey ? [UseInterceptors(IdempotencyInterceptor)] : []),
+    ...(locksKey ? [UseInterceptors(IdempotencyInterceptor)] : []),
     ...(isRecorded(route) ? [UseInterceptors(RecordInterceptor)] : []),
     ...(hasHeaders ? [UseInterceptors(HeadersInterceptor)] : []),
   ];

@@ -96,7 +96,7 @@ export interface RouteOptions<
   readonly isUnkeyed?: boolean;
   /** A POST that only carries data is left out of the log of write requests. */
   readonly isUnlogged?: boolean;
-  /** The method commits the idempotency key together with the result, so the key needs no claim. */
+  /** The method commits the idempotency key together with the result, so the key needs no lock. */
   readonly commitsKey?: boolean;
   /** Called instead of the method if an earlier request with the idempotency key has no answer. That one may still be running. */
   readonly resume?: (

@@ -4,7 +4,7 @@ import { OpenBridges } from './open-bridges';
 
 let bridges: HostBridge[];
 /** Undefined: a runtime does not answer. */
-let claimed: string[] | undefined;
+let ofRuntimes: string[] | undefined;
 let questions: number;
 let open: OpenBridges;
 
@@ -19,13 +19,13 @@ async function check(): Promise<readonly string[]> {
 
 beforeEach(() => {
   bridges = [bridge(2, 'docker-lan', { leadsOut: true }), bridge(3, 'vms'), bridge(4, 'shop')];
-  claimed = ['shop'];
+  ofRuntimes = ['shop'];
   questions = 0;
   open = new OpenBridges({
     bridges: async () => bridges,
     askRuntimes: async () => {
       questions += 1;
-      return claimed ?? Promise.reject(new Error('Docker is stopped'));
+      return ofRuntimes ?? Promise.reject(new Error('Docker is stopped'));
     },
     onChange: () => undefined,
     time: { after: () => () => undefined },
@@ -38,13 +38,13 @@ it('opens the bridges that no runtime has, whatever their names', async () => {
 });
 
 it('opens only the way to other machines until the runtimes have answered', async () => {
-  claimed = undefined;
+  ofRuntimes = undefined;
   expect(await check()).toEqual(['docker-lan']);
 });
 
 it('keeps what it knows while a runtime is silent, but not for a new bridge of that name', async () => {
   await check();
-  claimed = undefined;
+  ofRuntimes = undefined;
   expect(await check()).toEqual(['docker-lan', 'vms']);
   bridges = [bridge(5, 'vms')];
   expect(await check()).toEqual([]);
@@ -57,7 +57,7 @@ it('does not open a new bridge that its runtime has not listed yet', async () =>
 
 it('closes a bridge that a runtime takes over', async () => {
   await check();
-  claimed = ['shop', 'vms'];
+  ofRuntimes = ['shop', 'vms'];
   expect(await check()).toEqual(['docker-lan']);
 });
 

@@ -58,9 +58,9 @@ export class OpenBridges {
       ({ index, hasPorts, leadsOut }) => hasPorts && !leadsOut && !this.#answers.get(index),
     );
     if (unsure.length === 0) return false;
-    const claimed = await this.options.askRuntimes().catch(() => undefined);
-    if (claimed === undefined) return true;
-    for (const { index, name } of unsure) this.#answers.set(index, claimed.includes(name));
+    const ofRuntimes = await this.options.askRuntimes().catch(() => undefined);
+    if (ofRuntimes === undefined) return true;
+    for (const { index, name } of unsure) this.#answers.set(index, ofRuntimes.includes(name));
     this.#open(bridges);
     return false;
   }

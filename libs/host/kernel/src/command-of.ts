@@ -58,7 +58,7 @@ export function commandOf(change: Change): string {
     }
     case 'fastPath':
       return `tc -n ${netns} qdisc ${isPut ? 'add' : 'del'} dev ${object.device} clsact # the fast path`;
-    case 'claim':
+    case 'portCheck':
       return `# ${isPut ? 'check' : 'give up'} the ${keyOf(object)}`;
     case 'translation':
       return `# delete the connections that the ${keyOf(object)} no longer allows`;

@@ -28,7 +28,7 @@ const steps: readonly Step[] = [
   'remove address',
   'put address',
   'remove forwarding',
-  'put claim',
+  'put portCheck',
   // The firewall, as one transaction before any port is up.
   'put table',
   'put counter',
@@ -59,7 +59,7 @@ const steps: readonly Step[] = [
   'remove fdb',
   'remove neighbor',
   'remove peer',
-  'remove claim',
+  'remove portCheck',
   // Last, so that the next packet of a deleted connection finds its new way.
   'put translation',
   'remove translation',

@@ -17,8 +17,9 @@ export class Failures {
   add({ action, object }: Change): void {
     if (action === 'remove') return;
     this.#keys.add(`${object.netns} ${keyOf(object)}`);
-    // A port that could not be claimed leaves no gap in the firewall.
-    if (!isFirewall(object) || (object.kind === 'element' && object.claim !== undefined)) return;
+    // A port that has failed its check leaves no gap in the firewall.
+    if (!isFirewall(object) || (object.kind === 'element' && object.portCheck !== undefined))
+      return;
     const device = object.kind === 'chain' ? object.hook?.device : undefined;
     this.#unfiltered.add(`${object.netns} ${device ?? allPorts}`);
     // Without an element, the tables that other namespaces rely on only let less pass.

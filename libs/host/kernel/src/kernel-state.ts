@@ -8,7 +8,7 @@ import {
   hostNetns,
   isFirewall,
   isTunnelNetns,
-  type Claim,
+  type PortCheck,
   type KernelObject,
   type Sysctl,
 } from './objects';
@@ -41,7 +41,7 @@ export class KernelState {
   /** What must be read in addition to links, addresses, routes and rows. */
   readRequest(netns: string, tablePrefix: string): ReadRequest {
     const sysctls: Sysctl[] = [];
-    const claims: Claim[] = [];
+    const portChecks: PortCheck[] = [];
     const sandboxes = new Map<string, string>();
     const underlays = new Map<string, string>();
     for (const object of this.wantedIn(netns).values()) {
@@ -49,12 +49,12 @@ export class KernelState {
         underlays.set(object.name, object.underlay);
       }
       if (object.kind === 'sysctl') sysctls.push(object);
-      if (object.kind === 'claim') claims.push(object);
+      if (object.kind === 'portCheck') portChecks.push(object);
       if (object.kind === 'interface' && object.sandbox !== null) {
         sandboxes.set(object.device, object.sandbox);
       }
     }
-    return { netns, tablePrefix, sysctls, claims, sandboxes, underlays };
+    return { netns, tablePrefix, sysctls, portChecks, sandboxes, underlays };
   }
 
   observe(netns: string, objects: readonly KernelObject[], ownership: Ownership): void {
@@ -111,11 +111,12 @@ export class KernelState {
       }));
   }
 
-  /** The changes that remove the elements of these claims. Call `noteRemoved` for each one made. */
-  withdrawals(claims: readonly string[]): Change[] {
-    const present = claims.length === 0 ? [] : (this.#namespaces.get(hostNetns)?.present() ?? []);
+  /** The changes that remove the elements of these checks. Call `noteRemoved` for each one made. */
+  withdrawals(portChecks: readonly string[]): Change[] {
+    const present =
+      portChecks.length === 0 ? [] : (this.#namespaces.get(hostNetns)?.present() ?? []);
     return present
-      .filter((object) => object.kind === 'element' && claims.includes(object.claim ?? ''))
+      .filter((object) => object.kind === 'element' && portChecks.includes(object.portCheck ?? ''))
       .map((object) => ({ action: 'remove', object, reason: 'a program has its port' }));
   }
 

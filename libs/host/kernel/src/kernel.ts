@@ -1,7 +1,7 @@
 // The port to a kernel. libs/host/netlink implements it for Linux, and the simulation in memory. Neither knows what objects are for.
 
 import type { Connections } from './connections';
-import type { Claim, KernelObject, Peer, Sysctl } from './objects';
+import type { PortCheck, KernelObject, Peer, Sysctl } from './objects';
 
 /** Repeating a change does no harm, and neither does removing an object that is gone. */
 export interface Change {
@@ -22,7 +22,7 @@ export interface KernelFault {
   readonly at: number;
   /**
    * `skipped`: it was not tried, because a change that it needs has failed. `port_of_host`: one of
-   * the host's own services has a port of this claim.
+   * the host's own services has a port of this check.
    */
   readonly code: 'sandbox_not_found' | 'program_failed' | 'skipped' | 'port_of_host';
   /** The kernel's own text. */
@@ -35,7 +35,7 @@ export interface ReadRequest {
   readonly tablePrefix: string;
   readonly sysctls: readonly Omit<Sysctl, 'kind' | 'netns'>[];
   /** Those whose ports are free are found. */
-  readonly claims?: readonly Claim[];
+  readonly portChecks?: readonly PortCheck[];
   /** Where to look for the other ends of veths, by name of the veth. */
   readonly sandboxes: ReadonlyMap<string, string>;
   /** The expected `underlay` of the VXLAN devices that have one, by their name. */

@@ -38,7 +38,7 @@ export function keyOf(object: KernelObject): string {
       return `fdb ${object.mac}`;
     case 'flood':
       return `flood ${object.destination}`;
-    case 'claim':
+    case 'portCheck':
     case 'translation':
       return `${object.kind} ${object.address}${portsText(object.ports)}`;
     case 'table':
@@ -74,7 +74,7 @@ export function needsOf(object: KernelObject): string[] {
   switch (object.kind) {
     case 'namespace':
     case 'forwarding':
-    case 'claim':
+    case 'portCheck':
       return [];
     case 'translation':
       return object.netns === hostNetns ? [] : [namespaceKey];
@@ -112,13 +112,13 @@ export function needsOf(object: KernelObject): string[] {
     case 'counter':
       return [`table ${object.table}`];
     case 'element': {
-      const { table, set, counter, value, claim } = object;
+      const { table, set, counter, value, portCheck } = object;
       const chain = value?.match(/^(?:goto|jump) (.+)/)?.[1];
       return [
         `set ${table} ${set}`,
         ...(counter === undefined ? [] : [`counter ${table} ${counter}`]),
         ...(chain === undefined ? [] : [`chain ${table} ${chain}`]),
-        ...(claim === undefined ? [] : [claim]),
+        ...(portCheck === undefined ? [] : [portCheck]),
       ];
     }
   }

@@ -339,8 +339,8 @@ export interface PortRange {
 }
 
 /** No program waits for clients at these ports. Putting it changes nothing, and fails if one does. */
-export interface Claim extends Base {
-  readonly kind: 'claim';
+export interface PortCheck extends Base {
+  readonly kind: 'portCheck';
   /** The service that fails if the ports are not free. */
   readonly serviceId: string;
   /** `0.0.0.0` and `::` stand for all addresses of their family. */
@@ -354,7 +354,7 @@ export interface Claim extends Base {
  */
 export interface Translation extends Base {
   readonly kind: 'translation';
-  /** As in a claim. */
+  /** As in a port check. */
   readonly address: string;
   /** Only connections to these ports, which lead to those from `target` on. Then connections that lead to other addresses stay. */
   readonly ports?: PortRange & { readonly target: number };
@@ -429,8 +429,8 @@ export interface SetElement extends InTable {
   readonly counter?: string;
   /** In other maps, as nft prints it: `10.1.0.5`, `goto pick3`. */
   readonly value?: string;
-  /** The key of a claim without which it is not added. */
-  readonly claim?: string;
+  /** The key of a port check without which it is not added. */
+  readonly portCheck?: string;
   /** Its key is a mark, whose packets it leads to this zone. When it is put, the open connections with that mark move there. Never read. */
   readonly zone?: number;
 }
@@ -462,7 +462,7 @@ export type KernelObject =
   | ForwardingRow
   | FloodRow
   | FastDevice
-  | Claim
+  | PortCheck
   | Translation
   | FirewallObject;
 

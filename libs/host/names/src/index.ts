@@ -21,8 +21,8 @@ export {
 export { resolverSocket, type ResolverStatus } from './resolver-status';
 export { isPublicQuestion, lookUp, searchDomain, type View, type ViewAnswer } from './view';
 export type { Bridges, Unserved } from './view';
-export { claimedNamesOf, type NamedEndpoint } from './zone-index';
-export type { ClaimedNames } from './stopped-names';
+export { ownedNamesOf, type NamedEndpoint } from './zone-index';
+export type { OwnedNames } from './stopped-names';
 export { Zone, type LocalNames, type NamedService } from './zone';
 export { stoppedContainers } from './stopped-containers';
 export { RefusedSearches } from './refused-searches';

@@ -16,7 +16,7 @@ export function ownFullName(
   for (const domain of [...ofProject, userDomain(client.user)]) {
     for (const zone of zones) {
       const candidates = zone.readingsOf(name, {}).map((reading) => `${reading}.${domain}`);
-      const full = candidates.find((candidate) => zone.claimsOf(candidate, {}).length > 0);
+      const full = candidates.find((candidate) => zone.ownersOf(candidate, {}).length > 0);
       if (full !== undefined) return `${full}.${zone.name}`;
     }
   }

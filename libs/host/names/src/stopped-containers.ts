@@ -2,21 +2,21 @@
 
 import { append } from '@skein/basics';
 import type { Share } from '@skein/share';
-import { claimedNamesOf } from './zone-index';
-import type { ClaimedNames } from './stopped-names';
+import { ownedNamesOf } from './zone-index';
+import type { OwnedNames } from './stopped-names';
 
 /** By network. Without a manager, the committed share still has a stopped container as running. */
 export function stoppedContainers(
   { hosts, endpoints }: Share,
   isRunning: (endpointId: string) => boolean,
-): Map<string, ClaimedNames[]> {
+): Map<string, OwnedNames[]> {
   const down = new Set(hosts.flatMap(({ id, live }) => (live ? [] : id)));
-  const stopped = new Map<string, ClaimedNames[]>();
+  const stopped = new Map<string, OwnedNames[]>();
   for (const endpoint of endpoints) {
     const { id, networkId, host, use, isSpare, lastNames: given = endpoint.given } = endpoint;
     // Only the endpoints of containers have a use.
     if (use === undefined || isSpare || (isRunning(id) && !down.has(host))) continue;
-    append(stopped, networkId, claimedNamesOf({ ...endpoint, given }));
+    append(stopped, networkId, ownedNamesOf({ ...endpoint, given }));
   }
   return stopped;
 }

@@ -4,14 +4,14 @@
 import { append } from '@skein/basics';
 
 /** A container that has a name, whether or not the name leads to it. */
-export interface Claim {
+export interface NameOwner {
   readonly project?: string | undefined;
   readonly service?: string | undefined;
   /** The name of the service within its project, if that is another. */
   readonly plainName?: string | undefined;
 }
 
-export interface ClaimedNames extends Claim {
+export interface OwnedNames extends NameOwner {
   readonly name: string;
   readonly aliases: readonly string[];
 }
@@ -20,43 +20,43 @@ export interface ClaimedNames extends Claim {
 const redeployMs = 60_000;
 
 /** Returns the name of the container's service with its project, such as `app.shop`. */
-export function nameWithProject({ project, service, plainName = service }: Claim): string[] {
+export function nameWithProject({ project, service, plainName = service }: NameOwner): string[] {
   return project === undefined || plainName === undefined ? [] : [`${plainName}.${project}`];
 }
 
-export function allNames(container: ClaimedNames): Set<string> {
+export function allNames(container: OwnedNames): Set<string> {
   const { name, aliases, service = name, plainName = name } = container;
   return new Set([name, ...aliases, service, plainName, ...nameWithProject(container)]);
 }
 
 export class StoppedNames {
-  #stopped = new Map<string, Claim[]>();
+  #stopped = new Map<string, NameOwner[]>();
   /** The names of the containers that have just ended. */
-  readonly #ended = new Map<string, (Claim & { readonly atMs: number })[]>();
+  readonly #ended = new Map<string, (NameOwner & { readonly atMs: number })[]>();
 
-  replace(stopped: readonly ClaimedNames[]): void {
+  replace(stopped: readonly OwnedNames[]): void {
     this.#stopped = new Map();
     for (const container of stopped)
       for (const name of allNames(container)) append(this.#stopped, name, container);
   }
 
-  noteEnded(container: ClaimedNames, atMs: number): void {
+  noteEnded(container: OwnedNames, atMs: number): void {
     const { project, service, plainName } = container;
     for (const name of allNames(container)) {
-      const others = this.#ended.get(name)?.filter((claim) => claim.project !== project) ?? [];
+      const others = this.#ended.get(name)?.filter((owner) => owner.project !== project) ?? [];
       this.#ended.set(name, [...others, { project, service, plainName, atMs }]);
     }
   }
 
   forgetOld(nowMs: number): void {
-    for (const [name, claims] of this.#ended) {
-      const recent = claims.filter(({ atMs }) => nowMs - atMs < redeployMs);
+    for (const [name, owners] of this.#ended) {
+      const recent = owners.filter(({ atMs }) => nowMs - atMs < redeployMs);
       if (recent.length === 0) this.#ended.delete(name);
       else this.#ended.set(name, recent);
     }
   }
 
-  claimsOf(name: string): Claim[] {
+  ownersOf(name: string): NameOwner[] {
     return [...(this.#stopped.get(name) ?? []), ...(this.#ended.get(name) ?? [])];
   }
 }

@@ -125,7 +125,7 @@ function lookUpInZones(
   let isOurs = false;
   let mayBeOurs = false;
   let idle: Found | undefined;
-  const { zones, isClaimed, isOwn, onBridge } = meaningOf(name, view);
+  const { zones, hasOwner, isOwn, onBridge } = meaningOf(name, view);
   for (const zone of zones) {
     const answer = zone.answer(question, { ...askingIn(zone, view), turn });
     if (answer.code === 'found') {
@@ -136,12 +136,12 @@ function lookUpInZones(
     if (answer.code === 'nameUnknown') isOurs = true;
     if (answer.code === 'absent') mayBeOurs = true;
   }
-  if (idle !== undefined && !(isClaimed && idle.idle === 'vacant')) return idle;
+  if (idle !== undefined && !(hasOwner && idle.idle === 'vacant')) return idle;
   for (const zone of home === null || isOwn || idle ? [] : zones) {
     const answer = recordAnswer(zone, question, turn);
     if (answer !== undefined) return answer;
   }
-  if (isClaimed) return { code: 'unserved', name, onBridge, vacant: idle };
+  if (hasOwner) return { code: 'unserved', name, onBridge, vacant: idle };
   if (isOurs) return { code: 'nameUnknown' };
   if (forwards) return { code: 'forward' };
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };
@@ -155,7 +155,7 @@ interface Meaning {
   /** Those in which the client can have meant the name. */
   readonly zones: readonly Zone[];
   /** A container of one of the client's zones has the name, running or not. */
-  readonly isClaimed: boolean;
+  readonly hasOwner: boolean;
   /** One of the client's own project has it. */
   readonly isOwn: boolean;
   readonly onBridge: string;
@@ -164,21 +164,21 @@ interface Meaning {
 function meaningOf(name: string, view: View): Meaning {
   const { home, others, asker = '', bridges } = view;
   const all = home === null ? others : [home, ...others];
-  const claims = all.map((zone) => zone.claimsOf(name, askingIn(zone, view)));
-  const isClaimed = claims.some(({ length }) => length > 0);
+  const owners = all.map((zone) => zone.ownersOf(name, askingIn(zone, view)));
+  const hasOwner = owners.some(({ length }) => length > 0);
   const bridge = bridges && Object.hasOwn(bridges.ownNames, name) && bridges.ownNames[name];
   const meaning = {
     zones: all,
-    isClaimed,
+    hasOwner,
     isOwn: false,
     onBridge: bridge ? `${name}.${bridge}` : name,
   };
-  if (!isClaimed) return meaning;
+  if (!hasOwner) return meaning;
   const own = all.flatMap((zone) => zone.endpointsIn(asker))[0]?.project;
-  const ofOwn = all.filter((_, at) => own && claims[at]?.some(({ project }) => project === own));
+  const ofOwn = all.filter((_, at) => own && owners[at]?.some(({ project }) => project === own));
   if (ofOwn.length > 0 || bridge) return { ...meaning, zones: ofOwn, isOwn: true };
   // For other clients, the first project that has a service of this name keeps it.
-  const projects = claims.map((ofZone) =>
+  const projects = owners.map((ofZone) =>
     ofZone.flatMap(({ project, service }) => (service === name ? (project ?? []) : [])),
   );
   const [first = ''] = projects.flat();

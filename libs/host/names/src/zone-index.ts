@@ -2,7 +2,7 @@
 
 import { append } from '@skein/basics';
 import { givenNames, isContainerId, secondCopies, type Copy } from '@skein/share';
-import { allNames, nameWithProject, type ClaimedNames } from './stopped-names';
+import { allNames, nameWithProject, type OwnedNames } from './stopped-names';
 
 interface Names {
   readonly name: string;
@@ -35,7 +35,7 @@ export interface NamedEndpoint extends Names {
   readonly shortNames?: readonly string[] | undefined;
 }
 
-export function claimedNamesOf(endpoint: NamedEndpoint): ClaimedNames {
+export function ownedNamesOf(endpoint: NamedEndpoint): OwnedNames {
   const { name, aliases, service } = givenNames(endpoint);
   return { name, aliases, service, project: endpoint.project, plainName: endpoint.plainName };
 }
@@ -94,18 +94,18 @@ export class ZoneIndex<Endpoint extends NamedEndpoint> {
 
   /** Each name with the index that it belongs to. */
   *#entriesOf(endpoint: Endpoint): Generator<[Index<Endpoint>, string]> {
-    const claimed = claimedNamesOf(endpoint);
-    const { name, aliases, service, plainName } = claimed;
+    const owned = ownedNamesOf(endpoint);
+    const { name, aliases, service, plainName } = owned;
     const { sandbox, isHostDown } = endpoint;
     if (sandbox !== undefined && !isHostDown) yield [this.sandboxes, sandbox.netns];
     for (const short of endpoint.shortNames ?? []) yield [this.shortNames, short];
     if (this.#seconds.has(endpoint)) {
       // Its id can mean no other container.
-      for (const own of allNames(claimed))
+      for (const own of allNames(owned))
         yield [isContainerId(own) ? this.names : this.unserved, own];
       return;
     }
-    for (const own of nameWithProject(claimed)) yield [this.ofProjects, own];
+    for (const own of nameWithProject(owned)) yield [this.ofProjects, own];
     if (plainName !== undefined) yield [this.unserved, plainName];
     if (isHostDown) {
       for (const own of new Set([name, ...aliases, service ?? name])) yield [this.ofDownHosts, own];

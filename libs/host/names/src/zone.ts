@@ -20,8 +20,8 @@ import {
   type Address,
 } from '@skein/ip';
 import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
-import { claimedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
-import { nameWithProject, StoppedNames, type Claim } from './stopped-names';
+import { ownedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
+import { nameWithProject, StoppedNames, type NameOwner } from './stopped-names';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -188,13 +188,13 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   /** Returns the containers that have the name, also if it does not lead to them now. */
-  claimsOf(name: string, asking: Asking): Claim[] {
+  ownersOf(name: string, asking: Asking): NameOwner[] {
     const { names, services, ofProjects, ofDownHosts, unserved } = this.#index;
     return this.readingsOf(name, asking).flatMap((reading) => {
       const short = reading.startsWith(tasksPrefix) ? reading.slice(tasksPrefix.length) : reading;
       const indexes = [names, services, ofProjects, ofDownHosts, unserved];
       const endpoints = indexes.flatMap((index) => index.get(short) ?? []);
-      return [...endpoints.map(claimedNamesOf), ...this.stopped.claimsOf(short)];
+      return [...endpoints.map(ownedNamesOf), ...this.stopped.ownersOf(short)];
     });
   }
 
@@ -230,20 +230,20 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   /** Returns the service of a project that the name means to a client, or else the name. */
-  #meant(name: string, ownProject: string | undefined): Claim & { service: string } {
+  #meant(name: string, ownProject: string | undefined): NameOwner & { service: string } {
     const { ofProjects, unserved } = this.#index;
     const full = ownProject === undefined ? [] : [`${name}.${ownProject}`];
     for (const wanted of name.includes('.') ? [...full, name] : full) {
       const [endpoint] = ofProjects.get(wanted) ?? unserved.get(wanted) ?? [];
-      const claims = endpoint ? [claimedNamesOf(endpoint)] : this.stopped.claimsOf(wanted);
-      const claim = claims.find((found) => nameWithProject(found).includes(wanted));
+      const owners = endpoint ? [ownedNamesOf(endpoint)] : this.stopped.ownersOf(wanted);
+      const owner = owners.find((found) => nameWithProject(found).includes(wanted));
       // Its container has got the project into its name, since another project had that name.
-      const isRenamed = wanted !== name && (claims.length > 0 || this.#allWith(wanted).length > 0);
-      if (claim === undefined && isRenamed) return { service: wanted };
-      if (claim?.service === undefined) continue;
+      const isRenamed = wanted !== name && (owners.length > 0 || this.#allWith(wanted).length > 0);
+      if (owner === undefined && isRenamed) return { service: wanted };
+      if (owner?.service === undefined) continue;
       // The alias `db` of Swarm's service `shop_db` has an address and options of its own.
-      const isAlias = this.#index.names.get(name)?.every((own) => own.project === claim.project);
-      return { project: claim.project, service: isAlias ? name : claim.service };
+      const isAlias = this.#index.names.get(name)?.every((own) => own.project === owner.project);
+      return { project: owner.project, service: isAlias ? name : owner.service };
     }
     return { service: name };
   }

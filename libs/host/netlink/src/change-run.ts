@@ -6,11 +6,11 @@ import {
   isFirewall,
   isTunnelNetns,
   type Change,
-  type Claim,
+  type PortCheck,
   type KernelFault,
   type Link,
 } from '@skein/kernel';
-import { PortOfHost, refusedClaims } from './claims';
+import { PortOfHost, failedPortChecks } from './port-checks';
 import type { Request } from './codec';
 import type { FastPath } from './fast-path/fast-path';
 import type { Firewalls } from './firewalls';
@@ -53,7 +53,7 @@ type Sort =
   | 'link removals'
   | 'rows'
   | 'host routes'
-  | 'claim'
+  | 'portCheck'
   | 'translation'
   | 'peer'
   | 'single';
@@ -66,7 +66,7 @@ function sortOf({ action, object }: Change): Sort {
   if (isFirewall(object)) return 'firewall';
   if (object.kind === 'link' && action === 'remove') return 'link removals';
   if (object.kind === 'route' && object.isOfHostEnd) return 'host routes';
-  if (object.kind === 'claim' || object.kind === 'translation' || object.kind === 'peer')
+  if (object.kind === 'portCheck' || object.kind === 'translation' || object.kind === 'peer')
     return object.kind;
   return rowKinds.has(object.kind) ? 'rows' : 'single';
 }
@@ -172,14 +172,14 @@ export class ChangeRun {
           await (await this.machine.wireguard(netns)).stopPrograms(names);
         return removeLinks(namespace, names).forEach((error, at) => this.#fail(changes[at], error));
       }
-      case 'claim': {
+      case 'portCheck': {
         const puts = changes.filter(({ action }) => action === 'put');
-        const refused = await refusedClaims(
+        const refused = await failedPortChecks(
           namespace,
-          puts.map(({ object }) => object as Claim),
+          puts.map(({ object }) => object as PortCheck),
         );
         for (const change of puts) {
-          const reason = refused.get(change.object as Claim);
+          const reason = refused.get(change.object as PortCheck);
           if (reason !== undefined) this.#fail(change, reason);
         }
         return;

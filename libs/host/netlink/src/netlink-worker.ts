@@ -3,7 +3,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { hostNetns, type Change, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
-import { refusedClaims } from './claims';
+import { failedPortChecks } from './port-checks';
 import { FastPath } from './fast-path/fast-path';
 import { Firewalls } from './firewalls';
 import { readForwarding } from './forwarding';
@@ -50,7 +50,7 @@ async function read(
   { open, firewalls, translations, fastPath, wireguard }: Machine,
   request: ReadRequest,
 ): Promise<KernelObject[]> {
-  const { netns, tablePrefix, claims = [] } = request;
+  const { netns, tablePrefix, portChecks = [] } = request;
   using namespace = open(netns);
   if (namespace === undefined) {
     firewalls.forget(netns);
@@ -62,11 +62,11 @@ async function read(
     netns === hostNetns
       ? await readForwarding(namespace)
       : await readDevices(namespace, request, open, () => wireguard(netns));
-  const refused = await refusedClaims(namespace, claims);
+  const refused = await failedPortChecks(namespace, portChecks);
   return devices.concat(
     await firewalls.read(netns, namespace, tablePrefix),
     netns === hostNetns ? [] : fastPath.read(netns, namespace),
-    claims.filter((claim) => !refused.has(claim)),
+    portChecks.filter((portCheck) => !refused.has(portCheck)),
     await translations.read(netns),
   );
 }

@@ -14,7 +14,7 @@ import type {
 import type { Logger } from '@skein/messaging';
 import {
   resolverSocket,
-  type ClaimedNames,
+  type OwnedNames,
   type NamedEndpoint,
   type NamedService,
 } from '@skein/names';
@@ -49,7 +49,7 @@ interface Entry {
   /** The patterns of its domain rules. Undefined until the agent has told them. */
   patterns?: readonly string[];
   lookupRules?: readonly LookupRule[] | undefined;
-  stopped?: readonly ClaimedNames[];
+  stopped?: readonly OwnedNames[];
 }
 
 export class NameFeed implements Names {
@@ -165,7 +165,7 @@ export class NameFeed implements Names {
   }
 
   /** Takes the names of all stopped containers, by the ids of their networks. */
-  keepStopped(byNetwork: ReadonlyMap<string, readonly ClaimedNames[]>): void {
+  keepStopped(byNetwork: ReadonlyMap<string, readonly OwnedNames[]>): void {
     for (const entry of this.#entries.values()) {
       const names = byNetwork.get(entry.network.id) ?? [];
       if (JSON.stringify(names) === JSON.stringify(entry.stopped)) continue;

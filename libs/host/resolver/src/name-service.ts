@@ -6,7 +6,7 @@ import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress, parseAddress } from '@skein/ip';
 import { systemTime } from '@skein/machine';
 import {
-  claimedNamesOf,
+  ownedNamesOf,
   resolverAddress,
   resolverPrefix,
   Zone,
@@ -270,7 +270,7 @@ export class NameService implements ResolverQuestions {
     }
     // Only the endpoints of containers have a use.
     for (const ended of removed === 'others' ? [] : removed.map((id) => endpoints.get(id)))
-      if (ended?.use) entry.zone.stopped.noteEnded(claimedNamesOf(ended), systemTime.monotonicMs());
+      if (ended?.use) entry.zone.stopped.noteEnded(ownedNamesOf(ended), systemTime.monotonicMs());
     if (removed === 'others') {
       endpoints.clear();
       entry.isWhole = true;

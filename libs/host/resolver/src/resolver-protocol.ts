@@ -3,7 +3,7 @@
 
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import type { Failure } from '@skein/messaging';
-import type { ClaimedNames, LocalNames, NamedService, NamesOfAddress } from '@skein/names';
+import type { OwnedNames, LocalNames, NamedService, NamesOfAddress } from '@skein/names';
 import type { LookupRule } from '@skein/share';
 import type { FailedLookup } from './failed-lookups';
 
@@ -58,7 +58,7 @@ type NetworkChange =
   | ({ readonly kind: 'services' } & ListChange<NamedService>)
   | ({ readonly kind: 'records' } & ListChange<NamedRecord>)
   /** All containers of the network that do not run, or whose hosts are down. */
-  | { readonly kind: 'stopped'; readonly names: readonly ClaimedNames[] }
+  | { readonly kind: 'stopped'; readonly names: readonly OwnedNames[] }
   /** The patterns of the network's domain rules. */
   | { readonly kind: 'domains'; readonly patterns: readonly string[] }
   /** Which outside names its containers may look up. Absent: all. */

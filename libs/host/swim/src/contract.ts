@@ -55,7 +55,7 @@ export type SwimEvent =
       readonly kind: 'conflict';
       readonly name: string;
       readonly holder: string;
-      readonly claimant: string;
+      readonly contender: string;
     }
   /** This member was suspected, or known with outdated data, and increased its incarnation. */
   | { readonly kind: 'refuted'; readonly incarnation: number; readonly accuser: string }

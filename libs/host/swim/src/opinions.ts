@@ -16,8 +16,8 @@ export function hearAlive(core: SwimCore, said: AliveMessage): void {
   if (known === undefined) return admit(core, said);
   const moves = machineOf(known.address) !== machineOf(said.address);
   if (moves && !mayReclaim(core, known)) {
-    const { name, address: claimant } = said;
-    return emit(core, { kind: 'conflict', name, holder: known.address, claimant });
+    const { name, address: contender } = said;
+    return emit(core, { kind: 'conflict', name, holder: known.address, contender });
   }
   if (known.name === core.table.selfName) return hearAliveOfSelf(core, said);
   if (said.incarnation <= known.incarnation) return;

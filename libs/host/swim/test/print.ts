@@ -43,7 +43,7 @@ export function printEvent(event: SwimEvent): string {
     case 'memberUpdated':
       return `memberUpdated ${event.member.name}@${event.member.incarnation} ${JSON.stringify(event.member.meta.tags)}`;
     case 'conflict':
-      return `conflict ${event.name} held by ${event.holder} claimed by ${event.claimant}`;
+      return `conflict ${event.name} held by ${event.holder} wanted by ${event.contender}`;
     case 'refuted':
       return `refuted @${event.incarnation} accused by ${event.accuser}`;
     case 'localHealthChanged':

@@ -126,9 +126,9 @@ async function configuration(trust: Trust): Promise<string> {
     payload: unlimited,
     wildcards: true,
   };
-  const claims = { limits, signing_keys: userSigners };
+  const payload = { limits, signing_keys: userSigners };
   const preloaded = [
-    `${accountId}: ${await encodeAccount('skein', fromPublic(accountId), claims, { signer })}`,
+    `${accountId}: ${await encodeAccount('skein', fromPublic(accountId), payload, { signer })}`,
     // Without one, a server forgets its built-in system account at a reload, and 2.10 keeps closing that account's routes.
     `${systemId}: ${await encodeAccount('system', fromPublic(systemId), {}, { signer })}`,
   ];

@@ -21,9 +21,9 @@ export const idempotencyRecordSchema = z.discriminatedUnion('state', [
     request: z.string(),
     owner: z.string(),
     at: z.int(),
-    /** Id of the request that made the claim. Absent in a `refusedRecord`. */
+    /** Id of the request that took the lock. Absent in a `refusedRecord`. */
     requestId: z.string().optional(),
-    /** Revision of the claim. Written when a repetition resumes the request. */
+    /** Revision of the lock. Written when a repetition resumes the request. */
     resumedFrom: z.int().optional(),
     /** In a `refusedRecord`: the digest of the refused request, and its error. */
     refusal: z.object({ request: z.string(), error: z.unknown() }).optional(),

@@ -30,7 +30,7 @@ export function believedReports(
       return isEnrolled || state.hostsOf(networkId).has(hostId, withAddresses);
     };
     const believe = (endpoint: ShareEndpoint): ReportedEndpoint[] => {
-      const { id, name, networkId, allowedAddresses: claimed = [] } = endpoint;
+      const { id, name, networkId, allowedAddresses: asked = [] } = endpoint;
       const known = vouched.get(id) ?? state.endpoint(id);
       const isItsOwn = known
         ? known.host === hostId && known.networkId === networkId
@@ -49,8 +49,8 @@ export function believedReports(
         return [{ ...identity, addresses, mac, labels, device, created }];
       }
       if (state.network(networkId)?.allowsAddressLabels === true) return [endpoint];
-      const allowedAddresses = claimed.filter((each) => known?.allowedAddresses?.includes(each));
-      for (const address of claimed.filter((each) => !allowedAddresses.includes(each)))
+      const allowedAddresses = asked.filter((each) => known?.allowedAddresses?.includes(each));
+      for (const address of asked.filter((each) => !allowedAddresses.includes(each)))
         refusals.push({ host: hostId, endpoint: name, address });
       return [{ ...endpoint, allowedAddresses }];
     };

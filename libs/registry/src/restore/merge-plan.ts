@@ -45,12 +45,12 @@ export function planMerge(
     reported.map(({ id, allowedAddresses = [] }) => [id, allowedAddresses]),
   );
   const missing = reported.filter(({ id }) => !storedIds.has(id));
-  const needed = new Set(missing.flatMap(claimsOf));
+  const needed = new Set(missing.flatMap(exclusiveKeysOf));
   for (const { networkId, addresses } of services) {
     for (const text of addresses) needed.add(`${networkId} address ${text}`);
   }
   // Endpoints may share a floating address, but none may have it as its own.
-  const floating = new Set(reported.flatMap(floatingClaimsOf));
+  const floating = new Set(reported.flatMap(floatingKeysOf));
   const ended = stored.filter((endpoint) => {
     const { id, host, device } = endpoint;
     if (device?.expiresAt === revokedAt) return true;
@@ -60,8 +60,8 @@ export function planMerge(
       // Invariant (P13): a device that its host no longer has was removed.
       device !== undefined ||
       isOfRuntime(endpoint) ||
-      claimsOf(endpoint).some((claim) => needed.has(claim) || floating.has(claim)) ||
-      floatingClaimsOf(endpoint).some((claim) => needed.has(claim))
+      exclusiveKeysOf(endpoint).some((key) => needed.has(key) || floating.has(key)) ||
+      floatingKeysOf(endpoint).some((key) => needed.has(key))
     );
   });
   const narrowed = new Map<string, string[]>();
@@ -82,16 +82,16 @@ export function planMerge(
   return { ended, missing, narrowed, widened };
 }
 
-function floatingClaimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
+function floatingKeysOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
   return floatingAddressesOf(endpoint).map((each) => `${endpoint.networkId} address ${each}`);
 }
 
 /** Everything that only one endpoint of a network can have. */
-function claimsOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
+function exclusiveKeysOf(endpoint: EndpointRecord | ShareEndpoint): string[] {
   const { networkId, host, name, addresses, mac, sandbox } = endpoint;
   return [
     ...[...addresses, mac].map((each) => `address ${withoutPrefix(each)}`),
     `name ${name}`,
     ...(sandbox === undefined ? [] : [`sandbox ${host} ${sandbox.netns}`]),
-  ].map((claim) => `${networkId} ${claim}`);
+  ].map((key) => `${networkId} ${key}`);
 }

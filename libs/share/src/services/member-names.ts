@@ -61,13 +61,13 @@ export function soleOwnerOf<Endpoint extends Bearer>(
   bearers: readonly Endpoint[],
   isUnbalanced: boolean,
 ): Endpoint | undefined {
-  const claimant = onlyOne(bearers.filter((bearer) => claims(bearer, name)));
-  const byHostname = claimant?.hostname === name ? claimant : undefined;
+  const preferred = onlyOne(bearers.filter((bearer) => asksFor(bearer, name)));
+  const byHostname = preferred?.hostname === name ? preferred : undefined;
   return byHostname ?? (isUnbalanced ? onlyOne(bearers) : undefined);
 }
 
 /** A hostname wins over a service, but not over the name or alias of another container. */
-function claims(bearer: Bearer, name: string): boolean {
+function asksFor(bearer: Bearer, name: string): boolean {
   if (bearer.hostname === name) return true;
   return givenNames(bearer).service !== name && bearer.oneOffOf === undefined;
 }

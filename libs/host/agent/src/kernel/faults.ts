@@ -44,7 +44,7 @@ export function agentFaults(
     const { netns } = change.object;
     const error = (clashOf(change, text, vxlanPort)?.text ?? text).slice(0, maxMessageLength);
     const code = reason === 'sandbox_not_found' ? reason : 'program_failed';
-    if (change.object.kind === 'claim') {
+    if (change.object.kind === 'portCheck') {
       const { serviceId, ports } = change.object;
       const about = { vni: noNetwork, serviceId, port: ports.first };
       found.getOrInsert(

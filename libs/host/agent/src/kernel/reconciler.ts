@@ -434,11 +434,15 @@ export class Reconciler {
     logger.warn(facts, 'set ports down, because their filters cannot be written');
   }
 
-  /** A port is published again with the changes that are repeated while its claim fails. */
+  /** A port is published again with the changes that are repeated while its port check fails. */
   async #yieldPorts(): Promise<void> {
     const failed = this.#failed.get(hostNetns) ?? [];
-    const claims = failed.flatMap(({ change, code }) => (code === 'port_of_host' ? change : []));
-    const removals = this.#desired.kernel.withdrawals(claims.map(({ object }) => keyOf(object)));
+    const portChecks = failed.flatMap(({ change, code }) =>
+      code === 'port_of_host' ? change : [],
+    );
+    const removals = this.#desired.kernel.withdrawals(
+      portChecks.map(({ object }) => keyOf(object)),
+    );
     if (removals.length === 0) return;
     const refused = new Set((await this.options.kernel.apply(removals)).map(({ at }) => at));
     for (const [at, { object }] of removals.entries()) {

@@ -113,7 +113,7 @@ it.each<[string, Partial<Entry>]>([
   ['an address that nobody has', { address: '10.1.0.9', endpoint: endpoint('new', 'h2', 9) }],
   ['the id of another endpoint', { endpoint: { ...restarted, id: 'third' } }],
   ['the MAC of another host', { endpoint: { ...restarted, mac: ofThird.mac } }],
-])('ignores a claim to %s (P1)', (_, entry) => {
+])('ignores an entry with %s (P1)', (_, entry) => {
   expect(tell(entry).map(({ address }) => address)).not.toContain('10.1.0.3');
   expect(current.share.endpoints.filter(({ id }) => id !== 'old')).toEqual([ofThird]);
 });

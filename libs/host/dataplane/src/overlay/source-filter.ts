@@ -58,8 +58,8 @@ const clearRules = [
 function sharedRules(network: OverlayNetwork): Chains {
   return {
     'sk-spoofed': [
-      // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they
-      // are not counted.
+      // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests have no source address,
+      // so they are not counted.
       'arp saddr ip 0.0.0.0 drop',
       'ip saddr 0.0.0.0 drop',
       `counter name ${counter} drop`,

@@ -41,15 +41,16 @@ export function familyOf(address: string): (typeof families)[number] {
 export const strangers = 'sk-strangers';
 export const dropStranger = `counter name ${strangers} drop`;
 
-/** Returns the matches for packets in which a local container claims the address of a peer. */
+/** Returns the matches for packets in which a local container forges the address of a peer. */
 function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): string[] {
   const { header, peers } = familyOf(vtep);
   // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
-  const claims = `meta iifkind { "bridge", "veth" } ${header} saddr`;
-  if (!lacksFib) return [`fib saddr . iif oif missing ${claims} @${peers}`];
+  const fromContainer = `meta iifkind { "bridge", "veth" } ${header} saddr`;
+  if (!lacksFib) return [`fib saddr . iif oif missing ${fromContainer} @${peers}`];
   // Without the routes, no such link is trusted, except the one of a host that is a container.
-  if (underlayVeth === undefined || !isQuotable(underlayVeth)) return [`${claims} @${peers}`];
-  return [`iifname != "${underlayVeth}" ${claims} @${peers}`, `${claims} ${vtep}`];
+  if (underlayVeth === undefined || !isQuotable(underlayVeth))
+    return [`${fromContainer} @${peers}`];
+  return [`iifname != "${underlayVeth}" ${fromContainer} @${peers}`, `${fromContainer} ${vtep}`];
 }
 
 /**

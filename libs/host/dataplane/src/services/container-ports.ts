@@ -26,7 +26,7 @@ export const containerPorts: Feature = (part, settings) => {
   const place = { ...own, table: 'inet skein-container-ports' };
   const targets = endpoint.addresses.map(canonicalAddress);
   return [
-    // Podman binds the ports itself to reserve them, so they are not claimed.
+    // Podman binds the ports itself to reserve them, so they are not checked.
     ...hostSide(part, entries, settings),
     ...tableWith(place, { prerouting: natChain(priorities.destinationNat, translating) }),
     ...familySetsIn(place, bothFamilies, (family, type) => ({

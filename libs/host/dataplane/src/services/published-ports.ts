@@ -1,7 +1,7 @@
 // The host's side of published ports: it changes their destination to an entry address (entry-plan.ts), and routes that into the network's
 // namespace. The uplink carries the connection, and the balancer picks the backend.
 
-import { hostLinkPrefix, hostNetns, keyOf, type Claim, type KernelObject } from '@skein/kernel';
+import { hostLinkPrefix, hostNetns, keyOf, type PortCheck, type KernelObject } from '@skein/kernel';
 import { withPrefix } from '@skein/ip';
 import { anyAddress, entriesOf, type Entry } from './entry-plan';
 import type { Feature, InNetwork, OverlaySettings } from '../share';
@@ -102,21 +102,21 @@ function ofEntry(
 ): KernelObject[] {
   const own = { netns: hostNetns, purpose };
   const { protocol, first, count, target } = ports;
-  const claim: Claim | undefined =
+  const portCheck: PortCheck | undefined =
     serviceId === undefined
       ? undefined
-      : { kind: 'claim', ...own, serviceId, address: bound, ports: { protocol, first, count } };
+      : { kind: 'portCheck', ...own, serviceId, address: bound, ports: { protocol, first, count } };
   const isAny = bound === anyAddress[family];
   const set = `sk-${isAny ? 'any' : 'bound'}-${family}`;
-  const claimed = { ...own, table, ...(claim && { claim: keyOf(claim) }) };
+  const checked = { ...own, table, ...(portCheck && { portCheck: keyOf(portCheck) }) };
   return [
-    ...(claim ? [claim] : []),
+    ...(portCheck ? [portCheck] : []),
     { kind: 'element', ...own, table, set: `sk-entries-${family}`, key: address },
     ...Array.from({ length: count }, (_, offset) => {
       const key = `${isAny ? '' : `${bound} . `}${protocolNumbers[protocol]} . ${first + offset}`;
       return [
-        elementIn(claimed, `${set}-address`, key, address),
-        elementIn(claimed, `${set}-port`, key, String(target + offset)),
+        elementIn(checked, `${set}-address`, key, address),
+        elementIn(checked, `${set}-port`, key, String(target + offset)),
       ];
     }).flat(),
     { kind: 'translation', ...own, address: bound, ports, serving: [address], draining: [] },

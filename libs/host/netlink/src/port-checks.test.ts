@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { isOfHost } from './claims';
+import { isOfHost } from './port-checks';
 
 it.each([
   ['root', 0, 'tcp', 22, true],

@@ -1,6 +1,6 @@
-// Finds out whether a program has a socket at the ports of a claim.
+// Finds out whether a program has a socket at the ports of a check.
 
-import { firstClientPort, type Claim, type Protocol } from '@skein/kernel';
+import { firstClientPort, type PortCheck, type Protocol } from '@skein/kernel';
 import { familyOf } from './codec';
 import type { OpenNamespace } from './open-namespace';
 import { socketsOf, TCP } from './socket-messages';
@@ -24,28 +24,28 @@ const isOrdinaryUser = (uid: number): boolean => (uid >= 1_000 && uid <= 60_000)
 export const isOfHost = ({ uid, protocol, port }: BoundSocket): boolean =>
   !isOrdinaryUser(uid) && (protocol === 'tcp' || port < firstClientPort);
 
-/** For each claim whose ports are not all free, the reason. */
-export async function refusedClaims(
+/** For each port check whose ports are not all free, the reason. */
+export async function failedPortChecks(
   namespace: OpenNamespace,
-  claims: readonly Claim[],
-): Promise<Map<Claim, Error>> {
-  const refused = new Map<Claim, Error>();
-  if (claims.length === 0) return refused;
+  portChecks: readonly PortCheck[],
+): Promise<Map<PortCheck, Error>> {
+  const refused = new Map<PortCheck, Error>();
+  if (portChecks.length === 0) return refused;
   const sockets = {
     tcp: await socketsOf(namespace, 'tcp', waiting.tcp),
     udp: await socketsOf(namespace, 'udp', waiting.udp),
   };
-  for (const claim of claims) {
-    const { protocol, first, count } = claim.ports;
+  for (const portCheck of portChecks) {
+    const { protocol, first, count } = portCheck.ports;
     for (const { local, isDual, uid } of sockets[protocol]) {
       const { port } = local;
       if (port < first || port >= first + count) continue;
       const addresses = isDual ? ['0.0.0.0', local.address] : [local.address];
-      const address = addresses.find((each) => overlap(each, claim.address));
-      if (address === undefined || refused.get(claim) instanceof PortOfHost) continue;
+      const address = addresses.find((each) => overlap(each, portCheck.address));
+      if (address === undefined || refused.get(portCheck) instanceof PortOfHost) continue;
       const reason = `A program on this host uses the published port ${port}/${protocol} at ${address}`;
       const Refusal = isOfHost({ uid, protocol, port }) ? PortOfHost : Error;
-      refused.set(claim, new Refusal(`${reason}; stop the program, or publish another port`));
+      refused.set(portCheck, new Refusal(`${reason}; stop the program, or publish another port`));
     }
   }
   return refused;
