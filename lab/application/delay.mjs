@@ -16,7 +16,9 @@ if (ioctl(tun, TUNSETIFF, request) !== 0) throw new Error(`cannot open ${device}
 
 const buffer = Buffer.alloc(2_048);
 
-/** All that are there. A read for each turn of the event loop falls behind on a busy machine. */
+/**
+ * All that are there. A read for each iteration of the event loop falls behind on a busy machine.
+ */
 function waitingPackets() {
   const packets = [];
   try {

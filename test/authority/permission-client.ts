@@ -63,12 +63,15 @@ export class PermissionClient {
     return this.connection.close();
   }
 
-  /** The server's denial arrives before its answer to the flush, but the client reports it a few event loop turns later. */
+  /**
+   * The server's denial arrives before its answer to the flush, but the client reports it a few
+   * event loop iterations later.
+   */
   async #settled(what: string): Promise<boolean> {
     // The flush would never end if the server closes the connection.
     await Promise.race([this.connection.flush(), this.connection.closed()]);
     if (this.connection.isClosed()) throw new Error(`The server closed the connection: ${what}`);
-    for (let turn = 0; turn < 20 && !this.denied.has(what); turn += 1) {
+    for (let round = 0; round < 20 && !this.denied.has(what); round += 1) {
       await new Promise((resolve) => setImmediate(resolve));
     }
     return this.denied.has(what);

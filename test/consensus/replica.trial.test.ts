@@ -180,8 +180,8 @@ describe('a locked replica', () => {
     expect(await cluster.status(instance)).toMatchObject({ isLocked: false, isEncrypted: true });
     const next = randomBytes(32).toString('base64');
     await cluster.messenger.request(rotateKeyContract, { kind: 'data' }, { instance });
-    const turn = { kind: 'unlock', newKey: next } as const;
-    await cluster.messenger.request(rotateKeyContract, turn, { instance });
+    const rotation = { kind: 'unlock', newKey: next } as const;
+    await cluster.messenger.request(rotateKeyContract, rotation, { instance });
     await cluster.kill(instance);
     await cluster.startReplica(instance, env);
     await eventually(async () => expect((await cluster.status(instance)).isLocked).toBe(true));

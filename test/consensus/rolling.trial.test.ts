@@ -10,7 +10,7 @@ import { CommittedLog } from './replica-log';
 import { wait } from './waiting';
 import { Workload } from './workload';
 
-const turns = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0 ? 5 : 1;
+const rounds = Number(process.env['SKEIN_ENDURANCE_S'] ?? 0) > 0 ? 5 : 1;
 
 let cluster: ConsensusCluster;
 let workload: Workload;
@@ -37,7 +37,7 @@ afterAll(async () => {
 describe('a rolling restart under load', () => {
   it('fails no request, and transfers leadership before each restart', async () => {
     const ended: unknown[] = [];
-    for (let turn = 0; turn < turns; turn += 1) {
+    for (let round = 0; round < rounds; round += 1) {
       for (const id of replicaIds) {
         await wait(400);
         ended.push(await cluster.terminate(id));
@@ -57,7 +57,7 @@ describe('a rolling restart under load', () => {
     });
     expect(ended).toEqual(ended.map(() => 'exit code 0'));
     expect(failed.filter(({ ending }) => !isLeaseGone(ending)).slice(0, 5)).toEqual([]);
-    expect(operations.length).toBeGreaterThan(300 * turns);
+    expect(operations.length).toBeGreaterThan(300 * rounds);
   });
 
   it('answers every request correctly', async () => {

@@ -105,7 +105,7 @@ describeWherePossible(
       const moving = frames();
       await page.mouse.move(middle, center);
       await page.keyboard.down('Control');
-      for (let turn = 0; turn < 6; turn += 1) await page.mouse.wheel(0, -150);
+      for (let round = 0; round < 6; round += 1) await page.mouse.wheel(0, -150);
       await page.keyboard.up('Control');
       await page.mouse.down();
       for (let step = 1; step <= 15; step += 1)

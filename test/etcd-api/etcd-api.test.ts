@@ -262,10 +262,10 @@ function run(member: number, ...args: string[]): Promise<{ stdout: string; stder
 
 /** Asks the members in turn, and returns what it prints. */
 async function etcdctl(...args: string[]): Promise<string> {
-  turn += 1;
-  return (await run(turn % withTokens, ...args)).stdout.trim();
+  callCount += 1;
+  return (await run(callCount % withTokens, ...args)).stdout.trim();
 }
-let turn = 0;
+let callCount = 0;
 
 function interactive(args: readonly string[], text: string): Promise<string> {
   const child = spawn('etcdctl', [...options(0), ...args], { env });

@@ -556,7 +556,7 @@ describe('connection', () => {
     provider.onStatus(() => (closed = true));
     // The subject is unsubscribed immediately. The connection stays open until the last answer is sent.
     const refused = async () => (await faultOf(client.request(echo, { text: 'x' }))).code;
-    for (let turn = 0; turn < 20; turn += 1) expect(await refused()).toBe('unavailable');
+    for (let round = 0; round < 20; round += 1) expect(await refused()).toBe('unavailable');
     expect(closed).toBe(false);
     release();
     expect(await asked).toEqual({ text: 'last' });

@@ -1,5 +1,6 @@
-// Binary format of the messages between replicas. One frame contains all messages for a peer from one turn of the event loop: a head
-// with frame version, epoch, protocol and sender, then each message after its length. Independent of NATS.
+// Binary format of the messages between replicas. One frame contains all messages for a peer from
+// one iteration of the event loop: a head with frame version, epoch, protocol and sender, then each
+// message after its length. Independent of NATS.
 
 import { tryOr } from '@skein/basics';
 import { decodeRaftMessage, type RaftMessage } from '@skein/raft';

@@ -36,7 +36,7 @@ describe('ticker', () => {
     expect(ticks.map((at) => at % 25)).toEqual(ticks.map(() => 12));
   });
 
-  it('catches up on a few ticks after a stall, one per turn of the event loop, and keeps its phase', () => {
+  it('catches up on a few ticks after a stall, one per iteration of the event loop, and keeps its phase', () => {
     const { ticker, ticks, run, stall } = ticking(25);
     ticker.start();
     run(100);

@@ -1,13 +1,17 @@
 // Ticks at a regular interval on the monotonic clock. Each deadline is computed from the previous one, not from the current time, so
 // that delays do not add up and do not synchronize the timers of the replicas. After a stall, only a few of the missed ticks are
-// repeated, one per turn of the event loop, because the messages that arrived meanwhile must be read first.
+// repeated, one per iteration of the event loop, because the messages that arrived meanwhile must
+// be read first.
 
 /** Maximum number of missed ticks that are repeated after a stall. */
 export const maxCatchUpTicks = 4;
 
 export interface TickerClock {
   nowMs(): number;
-  /** Calls `call` after `ms`, in its own turn of the event loop. Returns a function that cancels this. */
+  /**
+   * Calls `call` after `ms`, in its own iteration of the event loop. Returns a function that
+   * cancels this.
+   */
   after(ms: number, call: () => void): () => void;
 }
 

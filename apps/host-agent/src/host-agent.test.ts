@@ -20,21 +20,21 @@ function hostWith(...names: string[]): { host: HostAgent; calls: string[] } {
   return { host: new HostAgent([...parts, {}]), calls };
 }
 
-const inTurn = (...calls: string[]): string[] => calls.flatMap((call) => [call, `${call} done`]);
+const oneByOne = (...calls: string[]): string[] => calls.flatMap((call) => [call, `${call} done`]);
 
 it('starts and joins the parts forwards, and stops them backwards, one at a time', async () => {
   const { host, calls } = hostWith('a', 'b');
   host.start();
   await host.join({} as Messenger);
   await host.stop();
-  expect(calls).toEqual(inTurn('start a', 'start b', 'join a', 'join b', 'stop b', 'stop a'));
+  expect(calls).toEqual(oneByOne('start a', 'start b', 'join a', 'join b', 'stop b', 'stop a'));
 });
 
 it('stops each part once, and only after all have started', async () => {
   const { host, calls } = hostWith('a', 'b');
   host.start();
   await Promise.all([host.stop(), host.stop()]);
-  expect(calls).toEqual(inTurn('start a', 'start b', 'stop b', 'stop a'));
+  expect(calls).toEqual(oneByOne('start a', 'start b', 'stop b', 'stop a'));
 });
 
 it('has no folder that the library of the agent has too', () => {

@@ -203,7 +203,7 @@ describe('networks', () => {
 });
 
 describe('addresses', () => {
-  it('requested in one turn share a transaction and are all different', async () => {
+  it('requested in one iteration share a transaction and are all different', async () => {
     const { catalog, router } = replica('a');
     await catalog.create(spec('web'), contextOf());
     await router.allocate({ network: 'web', requests: [request('warm')] }, contextOf());

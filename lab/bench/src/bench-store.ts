@@ -100,11 +100,11 @@ export class StoreBench {
     for (const peer of peers) await warmUp(peer, plan.warmUpMs);
     for (const each of callFigures.filter(({ kind }) => this.has(kind))) {
       if (plan.figures?.includes(each.figure) === false) continue;
-      await this.inTurns(each, each.measures, peers, (peer) => measureCalls(peer, each, plan));
+      await this.interleaved(each, each.measures, peers, (peer) => measureCalls(peer, each, plan));
     }
     for (const watchers of this.has('watches') ? watcherCounts : []) {
       const head = { figure: `watches-${watchers}`, title: `events to ${watchers} watchers` };
-      await this.inTurns(head, watchMeasures, peers, (peer) =>
+      await this.interleaved(head, watchMeasures, peers, (peer) =>
         measureWatches(peer, watchers, plan.deliveries),
       );
     }
@@ -167,7 +167,7 @@ export class StoreBench {
     return this.running;
   }
 
-  private async inTurns(
+  private async interleaved(
     head: { readonly figure: string; readonly title: string },
     measures: readonly Measure[],
     peers: readonly Peer[],

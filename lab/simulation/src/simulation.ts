@@ -12,8 +12,11 @@ export interface TraceOptions {
   readonly onTrace?: (line: string) => void;
 }
 
-/** Steps between two real turns of the event loop, which signals and output need. A turn takes longer than a tick. */
-const stepsATurn = 100;
+/**
+ * Steps between two real iterations of the event loop, which signals and output need. An iteration
+ * takes longer than a tick.
+ */
+const stepsPerIteration = 100;
 
 export class Simulation<Rule extends string = string> {
   readonly queue = new EventQueue();
@@ -80,9 +83,9 @@ export class Simulation<Rule extends string = string> {
   /** Waits one tick. By then all promises have settled that can, since nothing here waits for real I/O. */
   private async settle(): Promise<void> {
     this.hasPromises = false;
-    const isTurn = this.steps % stepsATurn === 0;
+    const isIterationDue = this.steps % stepsPerIteration === 0;
     await new Promise<void>((resolve) => {
-      if (isTurn) setImmediate(resolve);
+      if (isIterationDue) setImmediate(resolve);
       else process.nextTick(resolve);
     });
   }

@@ -60,11 +60,13 @@ class Cluster {
         this.#step();
         this.rollout = rollout;
       },
-      untilLoaded: async ({ generation, waiting: [turn] }) => {
+      untilLoaded: async ({ generation, waiting: [nextManager] }) => {
         this.#step();
         const changed = await this.#upkeepOfAll();
-        if (turn !== undefined) expect(changed.filter((id) => id !== turn)).toEqual([]);
-        const awaited = turn === undefined ? [...this.hosts.values()] : [this.hosts.get(turn)!];
+        if (nextManager !== undefined)
+          expect(changed.filter((id) => id !== nextManager)).toEqual([]);
+        const awaited =
+          nextManager === undefined ? [...this.hosts.values()] : [this.hosts.get(nextManager)!];
         if (awaited.some((each) => generationOf(each) < generation)) throw new Error('timed out');
       },
       done: () => undefined,

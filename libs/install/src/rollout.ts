@@ -35,7 +35,7 @@ export async function replaceSecrets(
     await needs.untilLoaded(rollout);
   };
   // Workers are last: one that restarts must get its credential from a registry with the new key.
-  const loadInTurn = async (generation: number): Promise<void> => {
+  const loadOneByOne = async (generation: number): Promise<void> => {
     for (let at = 0; at <= managers.length; at += 1)
       await load({ generation, waiting: managers.slice(at), isFinished: false });
   };
@@ -43,7 +43,7 @@ export async function replaceSecrets(
     for (;;) {
       const [next, ...later] = needs.readSecrets().upcoming ?? [];
       if (next?.generation === undefined) return;
-      await loadInTurn(next.generation);
+      await loadOneByOne(next.generation);
       needs.done(stageTexts[later.length] ?? '');
     }
   };
@@ -53,7 +53,7 @@ export async function replaceSecrets(
     // In its turn, this manager may fetch a later stage from another.
     for (let loaded: number | undefined; loaded !== ownGeneration();) {
       loaded = ownGeneration();
-      await loadInTurn(loaded);
+      await loadOneByOne(loaded);
     }
     await loadUpcoming();
     // Those secrets may have been stolen meanwhile, so new ones follow.

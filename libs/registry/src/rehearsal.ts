@@ -24,7 +24,7 @@ export interface RehearsalOptions {
 }
 
 /** So many records are loaded at once, since the process serves other requests meanwhile. */
-const recordsPerTurn = 500;
+const recordsPerBatch = 500;
 /** Longer than any deadline, so that no actor loses its activation. */
 const activationTtlMs = 600_000;
 
@@ -107,10 +107,10 @@ export class Rehearsal {
       key.startsWith(keys.networks) || key.startsWith(keys.hosts);
     const records = [...lasting.filter(isFirst), ...lasting.filter((kv) => !isFirst(kv))];
     await this.#follower.start();
-    for (let start = 0; start < records.length; start += recordsPerTurn) {
-      const turn = records.slice(start, start + recordsPerTurn);
-      await Promise.all(turn.map(({ key, value }) => this.store.put({ key, value })));
-      await this.#endTurn();
+    for (let start = 0; start < records.length; start += recordsPerBatch) {
+      const batch = records.slice(start, start + recordsPerBatch);
+      await Promise.all(batch.map(({ key, value }) => this.store.put({ key, value })));
+      await this.#endBatch();
     }
   }
 
@@ -126,7 +126,7 @@ export class Rehearsal {
   /** Does what the registry does by itself between two requests. */
   async settle(): Promise<void> {
     const { view, stages, portLabels } = this.#domain;
-    await this.#endTurn();
+    await this.#endBatch();
     let before: number;
     do {
       before = view.revision;
@@ -143,7 +143,7 @@ export class Rehearsal {
   }
 
   /** The copy answers without any I/O, so other work would wait until the rehearsal is over. */
-  async #endTurn(): Promise<void> {
+  async #endBatch(): Promise<void> {
     const { time, context } = this.options;
     await new Promise<void>((resolve) => time.soon(resolve));
     if (context.deadline.remainingMs() > 0) return;

@@ -22,7 +22,7 @@ describeWherePossible(lacking ?? lackingForEngines(path), 'containers with -p', 
   it(`find Skein's default route at once, in ${starts} starts`, async () => {
     const found: Record<string, number> = {};
     const startSome = async (): Promise<void> => {
-      for (let turn = 0; turn < starts / atOnce; turn += 1) {
+      for (let round = 0; round < starts / atOnce; round += 1) {
         const options = ['--rm', '--network=shop', '-p=80'];
         const routes = await docker.engines.h2.run('run', ...options, imageName, 'ip', 'route');
         const defaults = routes.match(/^default via \S+/gm)?.join(', ') ?? 'none';

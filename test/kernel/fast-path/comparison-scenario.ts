@@ -5,7 +5,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gatewayMac, serviceMac } from '@skein/dataplane';
 import { seededRandom } from '@skein/swim';
 import { frameOf, inVxlan, protocols, readFrame, tcpFlags, type End, type Packet } from './packets';
-import { comparedTracking, endings, openings, requestTurns, type Turn } from './short-connection';
+import {
+  comparedTracking,
+  endings,
+  openings,
+  requestSegments,
+  type Segment,
+} from './short-connection';
 import { packetBarrier, Tap } from './tap';
 import * as world from './twin-networks';
 import {
@@ -153,7 +159,7 @@ const result = { arrived: 0, damaged: 0, short };
 
 const anySize = (): number => pick([200, 200, 200, below(200), 1_200 + below(260)]);
 
-function randomTurn({ replies, sent }: Conversation): Turn {
+function randomSegment({ replies, sent }: Conversation): Segment {
   const side = replies.size > 0 && below(2) === 0 ? 1 : 0;
   const { SYN, ACK, FIN, RST } = tcpFlags;
   const isFirst = sent[side] === 0;
@@ -164,14 +170,14 @@ function randomTurn({ replies, sent }: Conversation): Turn {
 }
 
 /** Sends one packet of a conversation in both networks, and returns what has arrived in each. */
-async function exchange(conversation: Conversation, turn: Turn): Promise<string[][]> {
+async function exchange(conversation: Conversation, segment: Segment): Promise<string[][]> {
   const { protocol, request, replies, sent } = conversation;
-  const { side, flags, size } = turn;
-  if (turn.isRepeated) sent[side] -= 1;
+  const { side, flags, size } = segment;
+  if (segment.isRepeated) sent[side] -= 1;
   const fields = {
     protocol,
     flags,
-    ttl: turn.ttl ?? seldom([1, 2, 3], 64),
+    ttl: segment.ttl ?? seldom([1, 2, 3], 64),
     tos: seldom([1, 2, 3, 0xb8], 0),
     sequence: sent[side],
     acknowledged: sent[1 - side] ?? 0,
@@ -303,9 +309,13 @@ async function shortConnections(): Promise<Comparison['difference']> {
     };
     const ending = pick(endings);
     let hasLoss = false;
-    for (const turn of [...pick(openings), ...requestTurns(anySize(), anySize()), ...ending]) {
-      if (turn.side === 1 && conversation.replies.size === 0) break;
-      const arrived = await exchange(conversation, turn);
+    for (const segment of [
+      ...pick(openings),
+      ...requestSegments(anySize(), anySize()),
+      ...ending,
+    ]) {
+      if (segment.side === 1 && conversation.replies.size === 0) break;
+      const arrived = await exchange(conversation, segment);
       const difference = judge(arrived);
       if (difference !== undefined) return difference;
       hasLoss ||= arrived[0]?.some((text) => text.endsWith('sound')) !== true;
@@ -332,7 +342,7 @@ async function batch(): Promise<Comparison['difference']> {
   for (let count = 0; count < packetsOfBatch; count += 1) {
     const chosen = below(conversations.length);
     const conversation = conversations[chosen] as Conversation;
-    const arrived = await exchange(conversation, randomTurn(conversation));
+    const arrived = await exchange(conversation, randomSegment(conversation));
     const difference = judge(arrived);
     if (difference !== undefined) return difference;
     if (arrived[0]?.some((text) => text.endsWith('reset')))

@@ -6,7 +6,7 @@ import { tcpFlags } from './packets';
 import { twins } from './twin-networks';
 
 /** One packet. Side 0 is the client. */
-export interface Turn {
+export interface Segment {
   readonly side: 0 | 1;
   readonly flags: number;
   readonly size: number;
@@ -17,12 +17,12 @@ export interface Turn {
 }
 
 const { SYN, ACK, FIN, RST } = tcpFlags;
-const client = (flags: number, size = 0): Turn => ({ side: 0, flags, size });
-const server = (flags: number, size = 0): Turn => ({ side: 1, flags, size });
+const client = (flags: number, size = 0): Segment => ({ side: 0, flags, size });
+const server = (flags: number, size = 0): Segment => ({ side: 1, flags, size });
 
 const handshake = [client(SYN), server(SYN | ACK), client(ACK)];
 
-export const openings: readonly (readonly Turn[])[] = [
+export const openings: readonly (readonly Segment[])[] = [
   handshake,
   handshake,
   // The last packet is lost, and the server repeats its own.
@@ -31,11 +31,11 @@ export const openings: readonly (readonly Turn[])[] = [
   [client(SYN), server(SYN | ACK)],
 ];
 
-export function requestTurns(requestBytes: number, answerBytes: number): Turn[] {
+export function requestSegments(requestBytes: number, answerBytes: number): Segment[] {
   return [client(ACK, requestBytes), server(ACK), server(ACK, answerBytes), client(ACK)];
 }
 
-export const endings: readonly (readonly Turn[])[] = [
+export const endings: readonly (readonly Segment[])[] = [
   [server(ACK | FIN), client(ACK | FIN), server(ACK)],
   [client(ACK | FIN), server(ACK), server(ACK | FIN), client(ACK)],
   // The server goes on sending after the client has closed its side.

@@ -86,12 +86,14 @@ async function demandAllHosts(
 }
 
 async function demandLoaded(
-  { generation, waiting: [turn] }: Rollout,
+  { generation, waiting: [nextManager] }: Rollout,
   without: readonly string[],
 ): Promise<void> {
   const { rollout } = await gateway().get('/v1/managers');
   if (rollout?.generation !== generation) throw new Error('Another command has taken over');
-  const behind = rollout.behind.filter(({ id }) => id === (turn ?? id) && !without.includes(id));
+  const behind = rollout.behind.filter(
+    ({ id }) => id === (nextManager ?? id) && !without.includes(id),
+  );
   if (behind.length > 0) {
     const lines = behind
       .slice(0, hostsShown)

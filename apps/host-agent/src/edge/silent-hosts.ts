@@ -8,7 +8,7 @@ export interface SilentHostsOptions {
   readonly time: Pick<Time, 'monotonicMs'>;
 }
 
-/** A caller that asks once a second must not miss every other turn. */
+/** A caller that asks once a second must not miss every other round. */
 const askEveryMs = 900;
 /** A lost packet must not move the failover address. */
 const silencesUntilSilent = 3;

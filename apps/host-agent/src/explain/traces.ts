@@ -57,7 +57,7 @@ export class Traces {
   /** It differs from the prefix of Skein's other tables, so the agent sees no drift. */
   readonly #tablePrefix: string;
   /** Changes of the kernel take turns, since each occupies one of Node's few background threads. */
-  readonly #turns = new Mutex();
+  readonly #mutex = new Mutex();
   #canOwnTables: Promise<boolean> | undefined;
   #cleaned: Promise<void> | undefined;
 
@@ -70,11 +70,11 @@ export class Traces {
   }
 
   begin(request: Request): Promise<void> {
-    return this.#turns.pass(async () => {
+    return this.#mutex.pass(async () => {
       const { trace: number } = request;
       await Promise.all([this.#close(number), this.cleanUp()]);
       const watched: Watched[] = [];
-      const close = () => void this.#turns.pass(() => this.#close(number));
+      const close = () => void this.#mutex.pass(() => this.#close(number));
       this.#running.set(number, { watched, timer: setTimeout(close, attemptLimits.traceMs) });
       try {
         for (const place of this.#places(request)) await this.#watch(number, place, watched);
@@ -86,7 +86,7 @@ export class Traces {
   }
 
   async end(number: number): Promise<TracedPlace[]> {
-    const watched = await this.#turns.pass(() => this.#take(number));
+    const watched = await this.#mutex.pass(() => this.#take(number));
     if (watched === undefined)
       throw new SkeinError('unavailable', 'The agent has restarted during the trace');
     const reports = await Promise.allSettled(watched.map((place) => this.#report(place)));
@@ -108,7 +108,7 @@ export class Traces {
   }
 
   stop(): Promise<void> {
-    return this.#turns.pass(async () => {
+    return this.#mutex.pass(async () => {
       for (const number of this.#running.keys()) await this.#close(number);
     });
   }

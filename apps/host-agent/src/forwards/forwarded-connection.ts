@@ -48,7 +48,7 @@ export class ForwardedConnection {
     this.#waiters = new Waiters(time);
     socket
       .setNoDelay()
-      // Node reads 64 KiB at a time. All that it reads in one turn should become one chunk.
+      // Node reads 64 KiB at a time. All that it reads in one iteration should become one chunk.
       .on('readable', () => time.soon(() => this.pump()))
       .on('error', ({ message }) => {
         this.pump();

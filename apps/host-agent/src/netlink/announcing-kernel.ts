@@ -3,7 +3,7 @@
 // Each host announces to its own containers, since broadcasts stay on their host.
 
 import { close } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Logger } from '@skein/messaging';
 import type { Change, KernelFault } from '@skein/kernel';
 import { bridgeName } from '@skein/dataplane';
@@ -18,7 +18,7 @@ const SOCK_DGRAM = 2;
 /** A burst of attaches shares a socket. It is closed soon, since it keeps its namespace alive. */
 const socketLifeMs = 1_000;
 /** Sending blocks the agent until every container has its copy. */
-const packetsPerTurn = 64;
+const packetsPerIteration = 64;
 
 interface BridgeSocket {
   readonly socket: number;
@@ -58,7 +58,7 @@ export class AnnouncingKernel extends NetlinkKernel {
         const facts = { netns, address, fault: String(thrown) };
         this.logger.failed('announce the MAC of an address', facts);
       }
-      if ((at + 1) % packetsPerTurn === 0) await nextTurn();
+      if ((at + 1) % packetsPerIteration === 0) await nextIteration();
     }
   }
 

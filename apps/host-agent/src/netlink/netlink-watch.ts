@@ -84,13 +84,12 @@ export class NetlinkWatch implements ChangeWatch {
     const changed = new Set(
       readyAmong(libc, sockets).filter((socket) => takeMessages(libc, socket)),
     );
-    const turns = Math.ceil(namespaces.size / filesPerCheck);
+    const rounds = Math.ceil(namespaces.size / filesPerCheck);
     this.#checks += 1;
     return [...namespaces].filter((netns, at) => {
       const watched = this.#watched.get(netns);
-      const isItsTurn = (this.#checks + at) % turns === 0;
-      const isSame =
-        watched !== undefined && (!isItsTurn || watched.inode === this.#inodeOf(netns));
+      const isDue = (this.#checks + at) % rounds === 0;
+      const isSame = watched !== undefined && (!isDue || watched.inode === this.#inodeOf(netns));
       if (isSame) return watched.sockets.some((socket) => changed.has(socket));
       this.release(netns);
       this.#open(libc, netns);

@@ -83,7 +83,7 @@ it('does not blame the card if the ordinary path loses probes too', () => {
 
 it('returns only after many passes in a row', () => {
   run('card loses', 5);
-  for (let turn = 0; turn < 10; turn += 1) {
+  for (let round = 0; round < 10; round += 1) {
     run('passes', 15);
     run('card loses');
   }
@@ -98,7 +98,7 @@ it.each<Fate>(['passes', 'card loses', 'all is lost'])(
   'asks for no more trials at rest once it knows: %s',
   (fate) => {
     expect(trials.isUndecided(peer)).toBe(true);
-    for (let turn = 0; turn < 5; turn += 1) run(fate, 1, { networkId: `network${turn}` });
+    for (let round = 0; round < 5; round += 1) run(fate, 1, { networkId: `network${round}` });
     expect(trials.isUndecided(peer)).toBe(false);
   },
 );

@@ -30,7 +30,7 @@ export class ProblemWatch {
 
   async #look(): Promise<void> {
     const found = await Promise.all(this.parts.map((part) => this.#ask(part)));
-    this.problems = inTurns(found.flat())
+    this.problems = interleaved(found.flat())
       .slice(0, maxReportedProblems)
       .map((problem) => ({ ...problem, detail: problem.detail.slice(0, maxReportedLength) }));
   }
@@ -46,7 +46,7 @@ export class ProblemWatch {
 }
 
 /** Sorts the problems so that no noisy container, and no one code, takes the room of the others. */
-export function inTurns(problems: readonly ReportedProblem[]): ReportedProblem[] {
+export function interleaved(problems: readonly ReportedProblem[]): ReportedProblem[] {
   const byCertainty = (a: ReportedProblem, b: ReportedProblem): number =>
     Number(a.isTentative ?? false) - Number(b.isTentative ?? false);
   const alternating = (groups: readonly ReportedProblem[][]): ReportedProblem[] =>

@@ -55,7 +55,7 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
           });
     for (const figure of figures) {
       let round = 1;
-      const inTurns = async (...benches: AddressBench[]): Promise<void> => {
+      const interleaved = async (...benches: AddressBench[]): Promise<void> => {
         for (; round <= plan.rounds && !benches.some(({ isFull }) => isFull); round += 1) {
           signal.throwIfAborted();
           for (const bench of round % 2 === 0 ? benches.toReversed() : benches)
@@ -65,8 +65,8 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
       while (round <= plan.rounds) {
         await own.inNewCluster(signal, () =>
           peer === undefined || (store !== undefined && figure.isLarge === true)
-            ? inTurns(own)
-            : peer.inNewCluster(signal, () => inTurns(own, peer)),
+            ? interleaved(own)
+            : peer.inNewCluster(signal, () => interleaved(own, peer)),
         );
       }
     }

@@ -16,7 +16,7 @@ import { cpu, encryptedMeasure, figures, type Figure } from './figures';
 import { ownProcessors } from './processors';
 import { steps } from './steps';
 import { transfer, type Way } from './transfer';
-import { inAnyOrder, turnsOf } from './turns';
+import { inAnyOrder, runOrderOf } from './run-order';
 import { buildDockerWays, buildSkeinWays, type NamedWay } from './ways';
 
 export interface DataplaneOptions extends BenchRun {
@@ -144,7 +144,7 @@ class DataplaneBench {
   }
 
   async #oneFigure(figure: Figure, round: number): Promise<void> {
-    for (const { name, way } of this.#turns(figure, round)) {
+    for (const { name, way } of this.#runOrder(figure, round)) {
       this.signal.throwIfAborted();
       const sample = await figure.run(way, { ...this.options, places: this.places });
       this.#keep(figure.figure, name, sample);
@@ -157,11 +157,11 @@ class DataplaneBench {
   }
 
   /** Beside a peer, the limits are only for orientation and are measured once. */
-  #turns({ pairs = 1 }: Figure, round: number): NamedWay[] {
+  #runOrder({ pairs = 1 }: Figure, round: number): NamedWay[] {
     const { withSwarm } = this.options;
     const all = [...this.ways, { name: 'bare veth', way: bareWay() }];
     const isCompared = ({ name }: NamedWay) => name === 'skein' || name === 'swarm';
-    return turnsOf(this.#random, {
+    return runOrderOf(this.#random, {
       compared: all.filter(isCompared),
       pairs: withSwarm ? pairs : 1,
       others: withSwarm && round > 1 ? [] : all.filter((way) => !isCompared(way)),
@@ -175,7 +175,7 @@ class DataplaneBench {
     const figure = 'encrypted';
     const title = `TCP, 1 stream, encrypted by ${built.wireguard === 'module' ? 'the kernel' : 'wireguard-go'}`;
     for (let round = 1; round <= rounds; round += 1) {
-      for (const { name, way } of turnsOf(this.#random, {
+      for (const { name, way } of runOrderOf(this.#random, {
         compared: [skein, peer],
         pairs: 1,
         others: [plain],

@@ -3,7 +3,7 @@
 import { Hosts, system, versionsOf, withPackage } from '@skein/application';
 import { seededRandom } from '@skein/swim';
 import type { BenchRun } from '../bench-run';
-import { inAnyOrder } from '../dataplane/turns';
+import { inAnyOrder } from '../dataplane/run-order';
 import { rowsOf, type FigureRow, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import { prepareEgress } from './egress';
@@ -51,14 +51,14 @@ export async function benchInstalled(options: InstalledOptions): Promise<Install
     const parts = Map.groupBy(wanted, ({ group }) => preparations[group] ?? group);
     for (const [part, ofPart] of parts) {
       const removePaths = typeof part === 'string' ? undefined : await part(hosts, home);
-      for (const figure of ofPart) rows.push(...(await inTurns(hosts, figure, options)));
+      for (const figure of ofPart) rows.push(...(await interleaved(hosts, figure, options)));
       await removePaths?.();
     }
     return { what: 'installed', passed: rows.every(({ met }) => met !== false), versions, rows };
   }).finally(() => hosts.stop());
 }
 
-async function inTurns(
+async function interleaved(
   hosts: Hosts,
   { figure, title, peerName = 'bridge', group, measures, prepare, measure }: Figure,
   { rounds, seconds, progress }: InstalledOptions,

@@ -8,7 +8,7 @@ import type { Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, machineOf, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
-import { inAnyOrder } from '../dataplane/turns';
+import { inAnyOrder } from '../dataplane/run-order';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import { ofPairs } from '../ratio';
 import type { ServicesReport } from '../services/bench-services';

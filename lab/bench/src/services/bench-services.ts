@@ -6,7 +6,7 @@ import { answerOf, type Place, type Places, type Stack } from '@skein/harness';
 import { seededRandom } from '@skein/swim';
 import { answered, demandRoot, type BenchRun } from '../bench-run';
 import { listening, transfer, type Way } from '../dataplane/transfer';
-import { inAnyOrder } from '../dataplane/turns';
+import { inAnyOrder } from '../dataplane/run-order';
 import { rowsOf, type FigureRow, type Measure, type Sample } from '../figure';
 import type { Machine } from '../machine';
 import { ofPairs } from '../ratio';

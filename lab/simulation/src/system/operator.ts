@@ -23,7 +23,7 @@ const againMs = 500;
 
 export class Operator {
   /** The latest command for each host. */
-  private readonly turns = new Map<string, Promise<void>>();
+  private readonly lastCommands = new Map<string, Promise<void>>();
 
   constructor(private readonly options: OperatorOptions) {}
 
@@ -56,8 +56,8 @@ export class Operator {
     isWanted = () => true,
   ): Promise<void> {
     const { place, said } = this.options;
-    const turn = async (): Promise<void> => {
-      await this.turns.get(host);
+    const command = async (): Promise<void> => {
+      await this.lastCommands.get(host);
       for (let attempt = 1; isWanted(); attempt += 1) {
         const code = await ask().then(
           () => 'done',
@@ -69,8 +69,8 @@ export class Operator {
         await elapsed(place.time, againMs);
       }
     };
-    const done = turn();
-    this.turns.set(host, done);
+    const done = command();
+    this.lastCommands.set(host, done);
     return done;
   }
 }

@@ -52,7 +52,7 @@ export type NetworkMessage =
   | { readonly type: 'inspect'; readonly reply: Reply<Iterable<BeliefEntry> | null> }
   | { readonly type: 'reload'; readonly reply: Reply<null> }
   | { readonly type: 'lost'; readonly fencing: number }
-  | { readonly type: 'passivate'; readonly turn: number };
+  | { readonly type: 'passivate'; readonly batchNumber: number };
 
 export interface NetworkActorOptions {
   readonly store: Store;
@@ -76,7 +76,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
   private readonly waiting = new Map<number, Extract<NetworkMessage, { type: 'submit' }>>();
   private activation: Activation | null = null;
   private nextId = 1;
-  private turn = 0;
+  private batchNumber = 0;
   private cancelPassivation: () => void = () => undefined;
 
   constructor(private readonly options: NetworkActorOptions) {
@@ -89,7 +89,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
     messages: readonly NetworkMessage[],
     context: ActorContext<NetworkMessage>,
   ): Promise<void> {
-    this.turn += 1;
+    this.batchNumber += 1;
     const { time } = this.options;
     const inputs = this.inputsOf(messages);
     for (let input = inputs.shift(); input !== undefined; input = inputs.shift()) {
@@ -102,7 +102,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
     if (this.allocator.isIdle) context.stop();
     else {
       this.cancelPassivation();
-      const message = { type: 'passivate', turn: this.turn } as const;
+      const message = { type: 'passivate', batchNumber: this.batchNumber } as const;
       this.cancelPassivation = context.schedule(passivateAfterMs, message);
     }
   }
@@ -128,7 +128,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
           break;
         }
         case 'inspect':
-          // Runs between two turns, so the state is consistent.
+          // Runs between two batches, so the state is consistent.
           message.reply.resolve(this.allocator.beliefs && [...this.allocator.beliefs]);
           break;
         case 'reload':
@@ -142,7 +142,7 @@ export class NetworkActor implements Behavior<NetworkMessage> {
           }
           break;
         case 'passivate':
-          if (message.turn === this.turn - 1) inputs.push({ type: 'passivate' });
+          if (message.batchNumber === this.batchNumber - 1) inputs.push({ type: 'passivate' });
           break;
       }
     }

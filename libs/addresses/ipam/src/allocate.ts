@@ -1,5 +1,6 @@
 // Allocates addresses and MACs to endpoints, in a view. An endpoint that already has addresses keeps them. A request succeeds for all its
-// endpoints or for none. Changes go to the view's journal, from which the turn makes a transaction.
+// endpoints or for none. Changes go to the view's journal, from which the batch makes a
+// transaction.
 
 import type { AddressRecord, AllocationRequest as GivenRequest, Cause } from '@skein/contracts';
 import {

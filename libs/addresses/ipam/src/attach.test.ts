@@ -3,7 +3,7 @@
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type EndpointRecord, type NetworkCommand } from '@skein/contracts';
 import { cause } from '../test/fixture';
-import { create, refusalOf, reset, run, store, turnOn, view } from '../test/turn-fixture';
+import { create, refusalOf, reset, run, store, batchOn, view } from '../test/batch-fixture';
 
 interface Fields {
   readonly host?: string;
@@ -137,18 +137,18 @@ describe('an attach', () => {
       request: 'r',
       endpoint: { id: 'a', addresses: ['10.0.0.2/24'] },
     });
-    const turn = turnOn(view());
-    turn.run(keyed('b'));
+    const batch = batchOn(view());
+    batch.run(keyed('b'));
     store.put('/host/h1', {});
-    expect(store.commit(turn.transaction()).succeeded).toBe(false);
+    expect(store.commit(batch.transaction()).succeeded).toBe(false);
   });
 
-  it('that needs a name freed in the same turn waits for the next turn', () => {
+  it('that needs a name freed in the same batch waits for the next batch', () => {
     run(attach(requestFor('a', 'db')));
-    const turn = turnOn(view());
-    expect(turn.run(detach('a'))).toMatchObject({ ok: true });
-    expect(turn.run(attach(requestFor('b', 'db')))).toBeNull();
-    expect(turn.run(attach(requestFor('b', 'other')))).toMatchObject({ ok: true });
+    const batch = batchOn(view());
+    expect(batch.run(detach('a'))).toMatchObject({ ok: true });
+    expect(batch.run(attach(requestFor('b', 'db')))).toBeNull();
+    expect(batch.run(attach(requestFor('b', 'other')))).toMatchObject({ ok: true });
   });
 });
 
@@ -166,15 +166,15 @@ describe('a detach', () => {
     expect(run(detach('a', { cause }))).toMatchObject({ reply: { detached: [] } });
   });
 
-  it('that is repeated in the same turn is recognized, unless it was rolled back', () => {
-    const turn = turnOn(view());
-    turn.run(detach('none'));
-    expect(turn.run(detach('a'))).toMatchObject({ reply: { detached: ['a'] } });
-    expect(turn.run(detach('a'))).toMatchObject({ reply: { detached: ['a'], isRepeated: true } });
+  it('that is repeated in the same batch is recognized, unless it was rolled back', () => {
+    const batch = batchOn(view());
+    batch.run(detach('none'));
+    expect(batch.run(detach('a'))).toMatchObject({ reply: { detached: ['a'] } });
+    expect(batch.run(detach('a'))).toMatchObject({ reply: { detached: ['a'], isRepeated: true } });
     const rolledBack = view();
-    turnOn(rolledBack).run(detach('a'));
+    batchOn(rolledBack).run(detach('a'));
     rolledBack.rollBack(0);
-    expect(turnOn(rolledBack).run(detach('a'))).toEqual({
+    expect(batchOn(rolledBack).run(detach('a'))).toEqual({
       ok: true,
       reply: { kind: 'detach', detached: ['a'] },
     });
@@ -213,9 +213,9 @@ describe('a detach', () => {
   ])('that has rested for %i ms leaves %i records for its repetition', (restMs, kept) => {
     run(detach('a'));
     run(release('a'));
-    const turn = turnOn(view(), 60_000, { restMs });
-    turn.sweep();
-    store.commit(turn.transaction());
+    const batch = batchOn(view(), 60_000, { restMs });
+    batch.sweep();
+    store.commit(batch.transaction());
     expect(states()).toEqual([]);
     expect(store.all(keys.detachments('web'))).toHaveLength(kept);
     expect(run(detach('a'))).toMatchObject({ reply: { detached: kept === 0 ? [] : ['a'] } });
@@ -291,9 +291,9 @@ it('addresses held for an endpoint that was never attached are recorded', () => 
   run({ kind: 'allocate', requests: [{ endpointId: 'old', host: 'h1' }], cause });
   const one = view();
   expect([...one.unattached()]).toEqual(['old']);
-  const turn = turnOn(one);
-  turn.recordUnattached(['old']);
-  store.commit(turn.transaction());
+  const batch = batchOn(one);
+  batch.recordUnattached(['old']);
+  store.commit(batch.transaction());
   expect(store.all(keys.detachments('web'))).toHaveLength(1);
 });
 
@@ -314,9 +314,9 @@ describe('records in old forms', () => {
     run({ kind: 'allocate', requests: [{ endpointId: 'old', host: 'h1' }], cause });
     const before = view();
     store.put(keys.endpoint('web', 'old'), record('old', 'old'));
-    const turn = turnOn(before);
-    turn.recordUnattached(['old']);
-    expect(store.commit(turn.transaction()).succeeded).toBe(false);
+    const batch = batchOn(before);
+    batch.recordUnattached(['old']);
+    expect(store.commit(batch.transaction()).succeeded).toBe(false);
     expect(store.all(keys.detachments('web'))).toEqual([]);
   });
 
@@ -324,9 +324,9 @@ describe('records in old forms', () => {
     store.put(keys.endpointName('web', 'my_db'), { endpointId: 'gone' });
     const one = view();
     one.endpoints.refresh('name', 'my_db', store.get(keys.endpointName('web', 'my_db')));
-    const turn = turnOn(one);
-    expect(turn.run(attach(requestFor('a', 'my_db')))).toMatchObject({ ok: true });
-    expect(store.commit(turn.transaction()).succeeded).toBe(true);
+    const batch = batchOn(one);
+    expect(batch.run(attach(requestFor('a', 'my_db')))).toMatchObject({ ok: true });
+    expect(store.commit(batch.transaction()).succeeded).toBe(true);
     expect(holder('my_db')).toBe('{"endpointId":"a"}');
   });
 });

@@ -9,9 +9,9 @@ import {
   reset,
   run,
   store,
-  turnOn,
+  batchOn,
   view,
-} from '../test/turn-fixture';
+} from '../test/batch-fixture';
 
 const of = (bootId: string) => allocate(['a', { bootId }], ['b', { bootId }]);
 const held = (): AddressRecord[] =>
@@ -43,15 +43,15 @@ describe('an allocation that is repeated by another boot of the host', () => {
 
   it('does not take them from the boot that has attached the endpoint', () => {
     run(of('second'));
-    const unaware = turnOn(view());
+    const unaware = batchOn(view());
     store.put(keys.endpoint('web', 'a'), { id: 'a', host: 'h1', name: 'a', aliases: [] });
     const { revision } = store;
     unaware.run(of('first'));
     expect(store.commit(unaware.transaction()).succeeded).toBe(false);
-    const turn = turnOn(view());
-    expect(addressesOf(turn.run(allocate(['a', { bootId: 'first' }])))).toHaveLength(2);
-    expect(turn.transaction().success).toEqual([]);
-    expect(store.commit(turn.transaction()).succeeded).toBe(true);
+    const batch = batchOn(view());
+    expect(addressesOf(batch.run(allocate(['a', { bootId: 'first' }])))).toHaveLength(2);
+    expect(batch.transaction().success).toEqual([]);
+    expect(store.commit(batch.transaction()).succeeded).toBe(true);
     expect(held().map(({ bootId }) => bootId)).toEqual(Array(4).fill('second'));
     expect(store.revision).toBe(revision);
   });

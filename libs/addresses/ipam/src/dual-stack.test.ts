@@ -8,7 +8,7 @@ import {
   reset,
   run,
   store,
-} from '../test/turn-fixture';
+} from '../test/batch-fixture';
 
 beforeEach(reset);
 

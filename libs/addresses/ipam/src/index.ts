@@ -18,7 +18,7 @@ export {
   type SharedContainers,
 } from './network-plan';
 export { type NetworkContent } from './network-view';
-export { type CommandReply } from './turn';
+export { type CommandReply } from './batch';
 export {
   NetworkAllocator,
   type AllocatorEffect,

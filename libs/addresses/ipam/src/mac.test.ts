@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { keys } from '@skein/contracts';
-import { allocate, create, refusalOf, release, reset, run, store } from '../test/turn-fixture';
+import { allocate, create, refusalOf, release, reset, run, store } from '../test/batch-fixture';
 
 beforeEach(reset);
 

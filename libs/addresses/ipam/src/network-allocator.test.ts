@@ -156,7 +156,7 @@ describe('a network’s allocator', () => {
     store.put('/skein/address/web/4-0a000003', { ...record, address: '10.0.0.3', until: 1 });
     const at = (monotonicMs: number) => ({ wallMs: 10_000_000, monotonicMs });
     const known = () => [...(allocator.beliefs ?? [])].map(([sortable]) => sortable.slice(-1));
-    const turn = (id: number, monotonicMs: number): void => {
+    const batch = (id: number, monotonicMs: number): void => {
       const command: NetworkCommand = { kind: 'release', endpointIds: ['nobody'], cause };
       const commands = [{ id, command, deadlineMs: 100_000 }];
       const [effect] = allocator.step({ type: 'submit', commands }, at(monotonicMs));
@@ -168,9 +168,9 @@ describe('a network’s allocator', () => {
     step({ type: 'activated', fence, fencing: 1 });
     const content = store.content('web');
     commit(allocator.step({ type: 'loaded', content, isCurrent: true }, at(50)));
-    turn(2, 1_049);
+    batch(2, 1_049);
     expect(known()).toContain('3');
-    turn(3, 1_050);
+    batch(3, 1_050);
     expect(known()).not.toContain('3');
   });
 

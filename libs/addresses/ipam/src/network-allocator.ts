@@ -1,12 +1,13 @@
-// The actor of one network as a pure state machine that takes inputs and returns effects. Collects the commands of a turn in one
-// transaction and answers them when it is committed with the actor's fence. The driver executes the effects one at a time.
+// The actor of one network as a pure state machine that takes inputs and returns effects. Collects
+// a batch of commands in one transaction and answers them when it is committed with the actor's
+// fence. The driver executes the effects one at a time.
 
 import { keys, type NetworkCommand } from '@skein/contracts';
 import { type BeliefEntry } from './belief';
 import { NetworkView, type NetworkContent } from './network-view';
 import { refuse, type Compare, type KeyValue, type Outcome, type Transaction } from './records';
 import { UnattachedEndpoints } from './unattached-endpoints';
-import { Turn, type CommandReply, type Compared } from './turn';
+import { Batch, type CommandReply, type Compared } from './batch';
 
 export interface Now {
   /** Wall clock, milliseconds since the epoch. Only written to records, never used for decisions. */
@@ -104,7 +105,7 @@ const maxAttempts = 4;
 /** After this many failed commits, the whole network is read after the compared keys. */
 const attemptsBeforeLoad = 2;
 const defaultMaxWaiting = 8_192;
-/** To record an endpoint as detached, a turn compares its detachment and the endpoint. */
+/** To record an endpoint as detached, a batch compares its detachment and the endpoint. */
 const comparisonsPerUnattached = 2;
 
 export class NetworkAllocator {
@@ -114,8 +115,8 @@ export class NetworkAllocator {
   private view: NetworkView | null = null;
   /** True if no decision was made on the view since it was read. */
   private isFresh = false;
-  /** The turn whose transaction is in progress. */
-  private turn: Turn | null = null;
+  /** The batch whose transaction is in progress. */
+  private batch: Batch | null = null;
   /** The keys that the rejected transaction compared. */
   private compared: readonly Compared[] = [];
   private readonly unattached = new UnattachedEndpoints();
@@ -140,7 +141,7 @@ export class NetworkAllocator {
     this.effects = [];
     this.take(input, now);
     this.advance(now);
-    // A view is fresh only during the turn that starts with reading it.
+    // A view is fresh only during the batch that starts with reading it.
     if (this.phase === 'ready') this.isFresh = false;
     return this.effects;
   }
@@ -254,7 +255,7 @@ export class NetworkAllocator {
     this.unattached.restore();
     const again = this.decided.splice(0).map(({ waiting }) => waiting);
     this.waiting.unshift(...again.map((one) => ({ ...one, attempts: one.attempts + 1 })));
-    this.compared = this.turn?.compared() ?? [];
+    this.compared = this.batch?.compared() ?? [];
     this.view?.rollBack(0);
     this.isFresh = false;
     if (this.isLost) this.forget();
@@ -278,7 +279,7 @@ export class NetworkAllocator {
   /** Reads the compared keys, since at least one of them has changed. */
   private rereadCompared(): void {
     const { fence, options } = this;
-    if (fence === null) throw new Error('a turn needs a fence');
+    if (fence === null) throw new Error('a batch needs a fence');
     this.phase = 'rereading';
     const own = [fence.key, keys.network(options.networkId)];
     this.effects.push({ type: 'reread', keys: [...own, ...this.compared.map(({ key }) => key)] });
@@ -346,16 +347,16 @@ export class NetworkAllocator {
     if (this.phase === 'idle') {
       this.phase = 'activating';
       this.effects.push({ type: 'activate' });
-    } else if (this.phase === 'ready') this.beginTurn(now);
+    } else if (this.phase === 'ready') this.beginBatch(now);
   }
 
-  private beginTurn(now: Now): void {
+  private beginBatch(now: Now): void {
     const { view, fence, fencing } = this;
-    if (view === null || fence === null) throw new Error('a turn needs a view and a fence');
+    if (view === null || fence === null) throw new Error('a batch needs a view and a fence');
     const { restMs, maxOperations } = this.options;
     const { wallMs, monotonicMs } = now;
     const clock = { now: wallMs, monotonicMs, restMs };
-    const turn = new Turn(view, { fence, fencing, maxOperations, ...clock });
+    const batch = new Batch(view, { fence, fencing, maxOperations, ...clock });
     let next = this.waiting[0];
     for (; next !== undefined; next = this.waiting[0]) {
       if (next.deadlineMs <= now.monotonicMs) {
@@ -369,7 +370,7 @@ export class NetworkAllocator {
         this.answer(next.id, refuse(code, message), 0);
       } else {
         if (next.isAlone === true && this.decided.length > 0) break;
-        const outcome = turn.run(next.command);
+        const outcome = batch.run(next.command);
         if (outcome === null) break;
         this.decided.push({ waiting: next, outcome });
       }
@@ -377,13 +378,13 @@ export class NetworkAllocator {
       if (next.isAlone === true) break;
     }
     if (this.decided.length === 0) return;
-    turn.recordUnattached(
-      this.unattached.takeDue(now.monotonicMs, turn.room / comparisonsPerUnattached),
+    batch.recordUnattached(
+      this.unattached.takeDue(now.monotonicMs, batch.room / comparisonsPerUnattached),
     );
-    turn.sweep();
+    batch.sweep();
     this.phase = 'committing';
-    this.turn = turn;
-    this.effects.push({ type: 'commit', transaction: turn.transaction() });
+    this.batch = batch;
+    this.effects.push({ type: 'commit', transaction: batch.transaction() });
   }
 
   private reload(): void {

@@ -1,6 +1,6 @@
 // The state of a network in the memory of its active actor, with revisions. Addresses and MACs are here, endpoints in their index. The copy
-// may be outdated, so commits compare it with the store. A journal records changes: a refused command is rolled back, and a turn knows
-// which keys to compare and write.
+// may be outdated, so commits compare it with the store. A journal records changes: a refused
+// command is rolled back, and a batch knows which keys to compare and write.
 
 import type { AddressRecord, Cause, MacRecord } from '@skein/contracts';
 import { addressFromSortable, sortableAddress, type Address, type Family } from '@skein/ip';

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type NetworkCommand } from '@skein/contracts';
 import { NetworkView } from './network-view';
 import { type SubnetSpec } from './subnet-plan';
-import { Turn } from './turn';
+import { Batch } from './batch';
 import {
   addressesOf,
   allocate,
@@ -13,7 +13,7 @@ import {
   run,
   store,
   view,
-} from '../test/turn-fixture';
+} from '../test/batch-fixture';
 
 beforeEach(reset);
 
@@ -33,10 +33,10 @@ describe('the rest of a released address', () => {
         const key = keys.actor('network', 'web');
         const fence = { key, target: 'createRevision', operator: '=', value: fencing } as const;
         const clock = { now: wallMs, monotonicMs };
-        const turn = new Turn(kept, { fence, fencing, restMs, ...clock });
-        const outcome = turn.run(command);
-        turn.sweep();
-        const { succeeded, revision } = store.commit(turn.transaction());
+        const batch = new Batch(kept, { fence, fencing, restMs, ...clock });
+        const outcome = batch.run(command);
+        batch.sweep();
+        const { succeeded, revision } = store.commit(batch.transaction());
         if (!succeeded) throw new Error('not committed');
         kept.settle(revision, monotonicMs + restMs);
         return addressesOf(outcome);

@@ -1,23 +1,23 @@
-// Addresses of services, through turns that are committed to the store in memory.
+// Addresses of services, through batches that are committed to the store in memory.
 
 import { beforeEach, describe, expect, it } from '@jest/globals';
 import { keys, type NetworkCommand } from '@skein/contracts';
 import { cause } from '../test/fixture';
-import { create, refusalOf, reset, store, turnOn, view } from '../test/turn-fixture';
+import { create, refusalOf, reset, store, batchOn, view } from '../test/batch-fixture';
 import { type NetworkView } from './network-view';
 import { namedRecordOf, type ServiceRecord } from './records';
 import { checkRoomForServices } from './service-upkeep';
-import { type TurnContext } from './turn';
+import { type BatchContext } from './batch';
 import { countUsage } from './usage';
 
 let kept: NetworkView | undefined;
 
-/** Keeps the view between turns, as the actor does. */
-function run(command: NetworkCommand, now = 10_000, more: Partial<TurnContext> = {}) {
+/** Keeps the view between batches, as the actor does. */
+function run(command: NetworkCommand, now = 10_000, more: Partial<BatchContext> = {}) {
   kept ??= view();
-  const turn = turnOn(kept, now, more);
-  const outcome = turn.run(command);
-  const { succeeded, revision } = store.commit(turn.transaction());
+  const batch = batchOn(kept, now, more);
+  const outcome = batch.run(command);
+  const { succeeded, revision } = store.commit(batch.transaction());
   expect(succeeded).toBe(true);
   kept.settle(revision, now);
   return outcome;

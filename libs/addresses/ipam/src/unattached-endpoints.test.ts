@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import { UnattachedEndpoints } from './unattached-endpoints';
 
-it('returns due endpoints, and returns them again if their turn was not committed', () => {
+it('returns due endpoints, and returns them again if their batch was not committed', () => {
   const unattached = new UnattachedEndpoints();
   unattached.reset(['old'], 1_000);
   unattached.add('new', 1_000);

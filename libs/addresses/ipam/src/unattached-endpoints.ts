@@ -1,9 +1,9 @@
-// Endpoints that have addresses but are not attached yet. After a timeout, the next turn records them as detached, so that their addresses
-// are released.
+// Endpoints that have addresses but are not attached yet. After a timeout, the next batch records
+// them as detached, so that their addresses are released.
 
 /** Endpoints must be attached within this time after they got addresses. */
 const attachWithinMs = 15_000;
-const maxInTurn = 64;
+const maxPerBatch = 64;
 
 interface UnattachedEndpoint {
   readonly id: string;
@@ -26,15 +26,15 @@ export class UnattachedEndpoints {
     this.#waiting.push({ id, dueMs: nowMs + attachWithinMs });
   }
 
-  takeDue(nowMs: number, room = maxInTurn): string[] {
+  takeDue(nowMs: number, room = maxPerBatch): string[] {
     const due = this.#waiting
-      .slice(0, Math.max(0, Math.min(room, maxInTurn)))
+      .slice(0, Math.max(0, Math.min(room, maxPerBatch)))
       .filter(({ dueMs }) => dueMs <= nowMs);
     this.#taken = this.#waiting.splice(0, due.length);
     return this.#taken.map(({ id }) => id);
   }
 
-  /** To be called if the turn that took the endpoints was not committed. */
+  /** To be called if the batch that took the endpoints was not committed. */
   restore(): void {
     this.#waiting.unshift(...this.#taken.splice(0));
   }

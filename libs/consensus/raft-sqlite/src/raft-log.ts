@@ -147,7 +147,7 @@ export class RaftLog {
     // A refused part is passed on as an empty one, which only returns the next offset needed.
     const own = new Uint8Array(isWhole ? data : []);
     const from = isWhole ? offset : size;
-    return this.inTurn(() =>
+    return this.inLane(() =>
       this.thread.ask('storeChunk', [header, from, size, own], [own.buffer]),
     );
   }
@@ -233,7 +233,7 @@ export class RaftLog {
     const number = await this.slice('beginSnapshot', [header]);
     try {
       for (;;) {
-        const isMore = await this.inTurn(async () => {
+        const isMore = await this.inLane(async () => {
           const data = next(chunkBytes);
           if (data !== null && data.length > 0) await this.addChunk(number, data);
           return data !== null;
@@ -292,10 +292,10 @@ export class RaftLog {
   }
 
   private slice<V extends LogVerb>(verb: V, args: LogArguments<V>): Promise<LogAnswer<V>> {
-    return this.inTurn(() => this.thread.ask(verb, args));
+    return this.inLane(() => this.thread.ask(verb, args));
   }
 
-  private async inTurn<T>(act: () => Promise<T>): Promise<T> {
+  private async inLane<T>(act: () => Promise<T>): Promise<T> {
     const stopped = () => new RaftLogError('closed', 'The log is closed');
     return this.lanes.slice(async () => {
       try {

@@ -9,7 +9,7 @@ import { becomeLeader } from './leader';
 import type { Configuration } from './types';
 
 /** Between the campaigns of two successors. One tick is too little, since members do not tick at the same moment. */
-const ticksPerTurn = 2;
+const ticksPerRank = 2;
 
 /**
  * The leader is gone and not just slow, so the random part of the timeout would be wasted. The other voters campaign in the order of
@@ -21,7 +21,7 @@ export function leaderUnreachable(node: RaftNode): void {
   const earlier = node.configuration.incoming.filter((id) => id !== node.leader && id < node.id);
   const extraTicks =
     priority === raftDefaults.priority
-      ? 1 + earlier.length * ticksPerTurn
+      ? 1 + earlier.length * ticksPerRank
       : Math.floor((node.electionTimeout - electionTicks) / 2);
   node.successionTimeout = electionTicks + extraTicks;
 }

@@ -47,7 +47,7 @@ export class LeaderTasks {
   private isCheckpointing = false;
   private checkpointAt = 0;
   /** Counts the leaderships of this replica, so that callbacks of an earlier one can be recognized. */
-  private turn = 0;
+  private tenure = 0;
   isLeading = false;
 
   constructor(
@@ -62,7 +62,7 @@ export class LeaderTasks {
 
   start(): void {
     this.isLeading = true;
-    this.turn += 1;
+    this.tenure += 1;
     this.isCompacting = false;
     this.isCheckpointing = false;
     this.checkpointAt = 0;
@@ -172,23 +172,23 @@ export class LeaderTasks {
   private expire(nowMs: number): void {
     const due = this.deadlines.takeExpired(nowMs);
     if (due.length === 0) return;
-    const { turn } = this;
+    const { tenure } = this;
     this.whileLeader((confirmed) => {
-      if (turn !== this.turn) return;
+      if (tenure !== this.tenure) return;
       for (const lease of due) {
-        if (confirmed.ok) this.end(lease, turn);
+        if (confirmed.ok) this.end(lease, tenure);
         else this.deadlines.endingFailed(lease);
       }
     });
   }
 
-  private end(lease: string, turn: number): void {
+  private end(lease: string, tenure: number): void {
     this.ports.said({ kind: 'leaseExpired', lease });
     const store = this.ports.store();
     const grant = store.status.protocolVersion < 2 ? undefined : store.lease(lease)?.grant;
     const request = { type: 'expireLease', lease } as const;
     this.ports.submit(grant === undefined ? request : { ...request, grant }, ({ ok }) => {
-      if (!ok && turn === this.turn) this.deadlines.endingFailed(lease);
+      if (!ok && tenure === this.tenure) this.deadlines.endingFailed(lease);
     });
   }
 
@@ -202,9 +202,9 @@ export class LeaderTasks {
     const wanted = Math.max(byCount, byAge);
     if (this.isCompacting || wanted <= compactRevision) return;
     this.isCompacting = true;
-    const { turn } = this;
+    const { tenure } = this;
     this.ports.submit({ type: 'compact', revision: wanted }, ({ ok }) => {
-      if (turn !== this.turn) return;
+      if (tenure !== this.tenure) return;
       this.isCompacting = false;
       if (ok) this.ports.said({ kind: 'historyCompacted', revision: wanted });
     });
@@ -218,9 +218,9 @@ export class LeaderTasks {
     const leases = this.deadlines.dueCheckpoints(nowMs, checkpointEveryMs, maxCheckpoints);
     if (leases.length === 0) return;
     this.isCheckpointing = true;
-    const { turn } = this;
+    const { tenure } = this;
     this.ports.submit({ type: 'checkpointLease', leases }, ({ ok }) => {
-      if (turn !== this.turn) return;
+      if (tenure !== this.tenure) return;
       this.isCheckpointing = false;
       if (!ok) this.deadlines.notingFailed(leases);
     });

@@ -30,8 +30,8 @@ function proposing() {
     defer: () => (isDeferred = true),
   });
   const store = createStore();
-  /** Ends the turn. */
-  const turn = () => {
+  /** Ends the iteration. */
+  const endIteration = () => {
     if (isDeferred) proposals.flush();
     isDeferred = false;
   };
@@ -45,17 +45,17 @@ function proposing() {
   });
   const apply = (committed: LogEntry) =>
     proposals.applied(committed, store.apply(committed.index, proposals.commandOf(committed)));
-  return { proposed, proposals, accept, apply, entry, turn };
+  return { proposed, proposals, accept, apply, entry, endIteration };
 }
 
 describe('proposals', () => {
-  it('collects the requests of a turn in one entry and answers each', () => {
-    const { proposed, proposals, accept, apply, entry, turn } = proposing();
+  it('collects the requests of an iteration in one entry and answers each', () => {
+    const { proposed, proposals, accept, apply, entry, endIteration } = proposing();
     const revisions: number[] = [];
     for (const request of [put('a'), put('b'), put('a')]) {
       proposals.submit(request, (each) => revisions.push(each.ok ? each.reply.revision : -1));
     }
-    turn();
+    endIteration();
     expect(proposed).toHaveLength(1);
     const command = decodeCommand(proposed[0]?.data ?? new Uint8Array());
     expect(command).toEqual({ at: 7, requests: [put('a'), put('b'), put('a')] });
@@ -65,51 +65,51 @@ describe('proposals', () => {
   });
 
   it('collects requests while the maximum number of entries is in progress', () => {
-    const { proposed, proposals, accept, apply, entry, turn } = proposing();
+    const { proposed, proposals, accept, apply, entry, endIteration } = proposing();
     for (const key of ['a', 'b', 'c', 'd']) {
       fate(proposals, put(key));
-      turn();
+      endIteration();
       if (proposed.length <= 2) accept(proposed.length - 1);
     }
     expect(proposed).toHaveLength(2);
     apply(entry(0));
-    turn();
+    endIteration();
     expect(proposed).toHaveLength(3);
     const { requests } = decodeCommand(proposed[2]?.data ?? new Uint8Array());
     expect(requests).toEqual([put('c'), put('d')]);
   });
 
   it('answers not_leader if the core did not accept the proposal', () => {
-    const { proposed, proposals, turn } = proposing();
+    const { proposed, proposals, endIteration } = proposing();
     const told = fate(proposals, put('a'));
-    turn();
+    endIteration();
     const id = proposed[0]?.id;
     proposals.settled({ id, accepted: false, code: 'not_leader', leader: null });
     expect(told.now).toBe('not_leader');
   });
 
   it('answers not_leader if an entry of another term has replaced the proposed one', () => {
-    const { proposals, accept, entry, turn } = proposing();
+    const { proposals, accept, entry, endIteration } = proposing();
     const told = fate(proposals, put('a'));
-    turn();
+    endIteration();
     accept(0, 1);
     proposals.applied({ ...entry(0), term: 2 }, []);
     expect(told.now).toBe('not_leader');
   });
 
   it('refuses a write during a transfer as a replica that does not lead, so that it is repeated', () => {
-    const { proposed, proposals, turn } = proposing();
+    const { proposed, proposals, endIteration } = proposing();
     const told = fate(proposals, put('a'));
-    turn();
+    endIteration();
     const refused = { accepted: false, code: 'transferring', leader: 'm1' } as const;
     proposals.settled({ id: proposed[0]?.id, ...refused });
     expect(told.now).toBe('not_leader');
   });
 
   it('answers a write that the next leader has committed', () => {
-    const { proposals, accept, apply, entry, turn } = proposing();
+    const { proposals, accept, apply, entry, endIteration } = proposing();
     const told = fate(proposals, put('a'));
-    turn();
+    endIteration();
     accept(0);
     proposals.leadershipLost(1_000);
     expect(told.now).toBeUndefined();
@@ -118,10 +118,10 @@ describe('proposals', () => {
   });
 
   it('answers that the outcome is unknown, not refused, if no later entry shows it in time', () => {
-    const { proposals, accept, turn } = proposing();
+    const { proposals, accept, endIteration } = proposing();
     const numbered = fate(proposals, put('a', 1));
     const plain = fate(proposals, put('b'));
-    turn();
+    endIteration();
     accept(0);
     const waiting = fate(proposals, put('c'));
     proposals.leadershipLost(1_000);
@@ -133,35 +133,35 @@ describe('proposals', () => {
   });
 
   it('proposes new requests after becoming leader again, while the outcome of old ones is open', () => {
-    const { proposed, proposals, accept, turn } = proposing();
+    const { proposed, proposals, accept, endIteration } = proposing();
     for (const key of ['a', 'b']) {
       fate(proposals, put(key));
-      turn();
+      endIteration();
       accept(proposed.length - 1);
     }
     proposals.leadershipLost(0);
     fate(proposals, put('c'));
-    turn();
+    endIteration();
     expect(proposed).toHaveLength(3);
   });
 
   it('keeps an entry below the size limit of the core, also with multi-byte text', () => {
-    const { proposed, proposals, turn } = proposing();
+    const { proposed, proposals, endIteration } = proposing();
     for (let n = 0; n < 300; n += 1) {
       fate(proposals, { type: 'put', key: '鍵', value: '値'.repeat(1_024) });
     }
-    turn();
+    endIteration();
     expect(proposed).toHaveLength(2);
     for (const { data } of proposed) expect(data.length).toBeLessThan(768 * 1024);
   });
 
   it('refuses requests while too much text is waiting, and accepts more afterwards', () => {
-    const { proposed, proposals, turn } = proposing();
+    const { proposed, proposals, endIteration } = proposing();
     const large: StoreRequest = { type: 'put', key: 'a', value: 'x'.repeat(512 * 1024) };
     const most = Math.floor(maxWaitingCharacters / JSON.stringify(large).length);
     for (let n = 0; n < most; n += 1) fate(proposals, large);
     expect(fate(proposals, large).now).toBe('overloaded');
-    turn();
+    endIteration();
     expect(proposed).toHaveLength(2);
     const late = fate(proposals, large);
     expect(late.now).toBeUndefined();
@@ -172,20 +172,20 @@ describe('proposals', () => {
   });
 
   it('applies the command of another leader at the same index, not its own', () => {
-    const { proposals, accept, entry, turn } = proposing();
+    const { proposals, accept, entry, endIteration } = proposing();
     fate(proposals, put('own'));
-    turn();
+    endIteration();
     fate(proposals, put('of another leader'));
-    turn();
+    endIteration();
     accept(0, 1);
     const committed = { ...entry(1, 2), index: 1 };
     expect(proposals.commandOf(committed).requests).toEqual([put('of another leader')]);
   });
 
   it('does not use the reply of another leader’s command at the same index', () => {
-    const { proposals, accept, apply, entry, turn } = proposing();
+    const { proposals, accept, apply, entry, endIteration } = proposing();
     const told = fate(proposals, put('a'));
-    turn();
+    endIteration();
     accept(0, 1);
     apply({ ...entry(0), term: 2 });
     expect(told.now).toBe('not_leader');

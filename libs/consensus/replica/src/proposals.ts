@@ -46,7 +46,7 @@ interface InFlight {
 export interface ProposalPorts {
   propose(proposals: readonly Proposal[]): void;
   wallMs(): number;
-  /** Requests are waiting: call `flush` at the end of the turn. */
+  /** Requests are waiting: call `flush` at the end of the iteration. */
   defer(): void;
 }
 

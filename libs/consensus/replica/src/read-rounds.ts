@@ -1,6 +1,6 @@
-// Reads that need a confirmed state. The reads of one turn share one read-index request; its response is the index
-// that must be applied before they are served. Only one request is pending at a time, and reads that arrive meanwhile
-// share the next one.
+// Reads that need a confirmed state. The reads of one iteration share one read-index request; its
+// response is the index that must be applied before they are served. Only one request is pending at
+// a time, and reads that arrive meanwhile share the next one.
 
 import type { ReadOutcome } from '@skein/raft';
 import { refuse, type Outcome } from '@skein/store';
@@ -25,7 +25,7 @@ export interface ReadPorts {
   /** After a restart: not all entries known to be committed are applied again. */
   isReplaying(): boolean;
   nowMs(): number;
-  /** Reads are waiting: call `flush` at the end of the turn. */
+  /** Reads are waiting: call `flush` at the end of the iteration. */
   defer(): void;
 }
 

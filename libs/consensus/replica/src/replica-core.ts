@@ -302,7 +302,7 @@ export class ReplicaCore {
     if (restUntilMs !== undefined) this.beginRest(restUntilMs);
   }
 
-  /** The response to `defer`: sends the writes and reads collected in this turn. */
+  /** The response to `defer`: sends the writes and reads collected in this iteration. */
   flush(): void {
     this.isDeferred = false;
     if (this.loop.hasEnded) return;

@@ -81,7 +81,7 @@ it("a rest does not lengthen the leader's lease", () => {
 
 it('renews a lease without ending the rest, and expires it on time', () => {
   leader.submit({ type: 'grantLease', lease: 'l', ttlMs: 2_500 });
-  for (let turn = 0; turn < 5; turn += 1) {
+  for (let round = 0; round < 5; round += 1) {
     cluster.pass(800);
     leader.core.keepAlive('l', () => undefined);
     cluster.settle();

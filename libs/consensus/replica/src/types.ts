@@ -100,7 +100,10 @@ export interface ReplicaPorts {
    * so 0 ends it.
    */
   pauseTicks(untilMs: number): void;
-  /** Requests one call of `ReplicaCore.flush` at the end of the turn, after the inputs that are already waiting. */
+  /**
+   * Requests one call of `ReplicaCore.flush` at the end of the iteration, after the inputs that are
+   * already waiting.
+   */
   defer(): void;
   trace(fact: RaftTrace): void;
   /** An invariant is broken. The core has stopped, and the process must exit. Called once. */

@@ -108,7 +108,7 @@ describe('watches', () => {
     const first = [...watches.deliveries(0)].map(({ message }) => message.watch);
     expect(first).toContain('v');
     let through = 0;
-    for (let turns = 0; through < 10_001 && turns < 10; turns += 1) {
+    for (let rounds = 0; through < 10_001 && rounds < 10; rounds += 1) {
       for (const { message } of watches.deliveries(0)) {
         if (message.kind === 'events' && message.watch === 'w') through = message.through;
       }

@@ -33,8 +33,11 @@ export const progressMs = 500;
  */
 export const idleProgressMs = 4_000;
 export const maxWatches = 4_096;
-/** Event queries per watch and turn. A watch that is further behind continues in the next turn. */
-const maxLooksPerTurn = 4;
+/**
+ * Event queries per watch and iteration. A watch that is further behind continues in the next
+ * iteration.
+ */
+const maxLooksPerIteration = 4;
 /**
  * Characters found by one query. More would block the leader and fill the NATS server's buffer for the client (64
  * MiB).
@@ -152,7 +155,7 @@ export class Watches {
   *deliveries(nowMs: number): Generator<Delivery> {
     const { revision } = this.store;
     for (const watch of this.watches.values()) {
-      for (let looks = 0; watch.next <= revision && looks < maxLooksPerTurn; looks += 1) {
+      for (let looks = 0; watch.next <= revision && looks < maxLooksPerIteration; looks += 1) {
         const found = this.look(watch);
         if (found === undefined) {
           yield this.cancel(watch);

@@ -36,10 +36,10 @@ const after: Time['after'] = (ms, action) => {
     timers = timers.filter((other) => other !== timer);
   };
 };
-const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
+const nextIteration = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
 async function pass(ms: number): Promise<void> {
-  await turn();
+  await nextIteration();
   const end = now + ms;
   for (;;) {
     const next = timers.toSorted((one, other) => one.at - other.at)[0];
@@ -47,7 +47,7 @@ async function pass(ms: number): Promise<void> {
     now = next.at;
     timers = timers.filter((other) => other !== next);
     next.action();
-    await turn();
+    await nextIteration();
   }
   now = end;
 }
@@ -145,12 +145,12 @@ describe('a restarted agent', () => {
 
   it('avoids lost hosts only once it has a share, and after the push that it programs', async () => {
     agent.state.mailbox.post({ kind: 'hostsLost', hosts: new Set(['h2']) });
-    await turn();
+    await nextIteration();
     expect(programmed).toBe(0);
     agent.pushes.open();
     programMs = 10;
     void push();
-    await turn();
+    await nextIteration();
     agent.state.mailbox.post({ kind: 'hostsLost', hosts: new Set() });
     await pass(9);
     expect(programmed).toBe(1);
@@ -163,7 +163,7 @@ describe('a restarted agent', () => {
     await pass(1);
     expect(programmed).toBe(0);
     agent.pushes.open(2);
-    await turn();
+    await nextIteration();
     await pass(1);
     expect(await stale).toMatchObject({ snapshotWanted: true, programmed: 0 });
     expect(await fresh).toMatchObject({ snapshotWanted: false, programmed: 2 });
@@ -183,7 +183,7 @@ describe('a restarted agent', () => {
 
   it('refuses pushes after a dismissal, until it has registered again', async () => {
     await Promise.all([agent.pushes.withdraw(new Error('removed')), pass(1)]);
-    await expect(Promise.race([push(), turn()])).rejects.toThrow('removed');
+    await expect(Promise.race([push(), nextIteration()])).rejects.toThrow('removed');
     agent.pushes.open();
     const [reply] = await Promise.all([push(), pass(1)]);
     expect(reply.snapshotWanted).toBe(false);
@@ -226,7 +226,7 @@ describe('the check for drift', () => {
     for (let ms = 0; ms < 20 * reconcileMs; ms += 100) {
       const sentAt = now;
       void push().then(() => (longestMs = Math.max(longestMs, now - sentAt)));
-      await turn();
+      await nextIteration();
       await pass(100);
     }
     expect([Math.sign(longestMs), Math.sign(repaired)]).toEqual([isRepaired, isRepaired]);
@@ -297,10 +297,10 @@ describe('a share for which a request waits', () => {
   it('is programmed after the request is answered', async () => {
     isAwaited = true;
     const pushed = push();
-    await turn();
+    await nextIteration();
     expect(programmed).toBe(0);
     for (const action of soon) action();
-    await turn();
+    await nextIteration();
     expect(programmed).toBe(1);
     await pass(0);
     expect((await pushed).programmed).toBe(1);
@@ -308,7 +308,7 @@ describe('a share for which a request waits', () => {
 
   it('is programmed at once if no request waits', async () => {
     void push();
-    await turn();
+    await nextIteration();
     expect(programmed).toBe(1);
     expect(soon).toEqual([]);
   });

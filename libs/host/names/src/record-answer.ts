@@ -16,13 +16,13 @@ type Answer = Extract<ZoneAnswer, { code: 'found' }> | Alias | { readonly code: 
 export function recordAnswer(
   zone: Zone,
   { name, type }: { readonly name: string; readonly type: string },
-  turn: number,
+  rotation: number,
 ): Answer | undefined {
   const { records, name: network } = zone;
   const first = records.size === 0 ? undefined : recordFor(records, network, name);
   if (first === undefined) return undefined;
   const inZone = (target: string): ZoneAnswer =>
-    zone.answer({ name: shortNameIn(network, target), type }, { turn });
+    zone.answer({ name: shortNameIn(network, target), type }, { rotation });
   const isTaken = (target: string): boolean => inZone(target).code === 'found';
   const { targets = [] } = followRecord(records, network, first, isTaken);
   const [target] = targets;

@@ -86,14 +86,14 @@ export function isPublicQuestion(
 export function lookUp(
   question: { readonly name: string; readonly type: string },
   view: View,
-  turn: number,
+  rotation: number,
 ): ViewAnswer {
   const { home, others, asker = '' } = view;
   const { type } = question;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type };
-    const answer = lookUp(bare, { ...view, forwards: false }, turn);
+    const answer = lookUp(bare, { ...view, forwards: false }, rotation);
     if (answer.code === 'alias' || answer.code === 'unserved') return answer;
     // No other server knows a name of this domain.
     return answer.code === 'found'
@@ -105,12 +105,12 @@ export function lookUp(
   const answer = lookUpInZones(
     { name: ownFullName(name, zones, client) ?? name, type },
     view,
-    turn,
+    rotation,
   );
   const isUnknown = ['forward', 'nameUnknown', 'refused'].includes(answer.code);
   const full = isUnknown ? onlyFullName(name, zones, client) : undefined;
   if (full === undefined) return answer;
-  const ofUser = lookUpInZones({ name: full, type }, view, turn);
+  const ofUser = lookUpInZones({ name: full, type }, view, rotation);
   const vacant = ofUser.code === 'found' ? ofUser : undefined;
   return { code: 'unserved', name, onBridge: name, vacant };
 }
@@ -118,7 +118,7 @@ export function lookUp(
 function lookUpInZones(
   question: { readonly name: string; readonly type: string },
   view: View,
-  turn: number,
+  rotation: number,
 ): ViewAnswer {
   const { home, forwards } = view;
   const { name } = question;
@@ -127,7 +127,7 @@ function lookUpInZones(
   let idle: Found | undefined;
   const { zones, hasOwner, isOwn, onBridge } = meaningOf(name, view);
   for (const zone of zones) {
-    const answer = zone.answer(question, { ...askingIn(zone, view), turn });
+    const answer = zone.answer(question, { ...askingIn(zone, view), rotation });
     if (answer.code === 'found') {
       if (answer.idle === undefined) return answer;
       if (idle?.idle !== 'unready' && answer.idle !== idle?.idle) idle = answer;
@@ -138,7 +138,7 @@ function lookUpInZones(
   }
   if (idle !== undefined && !(hasOwner && idle.idle === 'vacant')) return idle;
   for (const zone of home === null || isOwn || idle ? [] : zones) {
-    const answer = recordAnswer(zone, question, turn);
+    const answer = recordAnswer(zone, question, rotation);
     if (answer !== undefined) return answer;
   }
   if (hasOwner) return { code: 'unserved', name, onBridge, vacant: idle };

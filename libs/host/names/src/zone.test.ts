@@ -38,9 +38,9 @@ const zone = new Zone(network, [
   }),
   endpoint('replica-1', ['10.1.0.22/24']),
 ]);
-const ask = (name: string, type = 'A', turn = 0) => zone.answer({ name, type }, { turn });
-const dataOf = (name: string, type = 'A', turn = 0) => {
-  const answer = ask(name, type, turn);
+const ask = (name: string, type = 'A', rotation = 0) => zone.answer({ name, type }, { rotation });
+const dataOf = (name: string, type = 'A', rotation = 0) => {
+  const answer = ask(name, type, rotation);
   return answer.code === 'found' ? answer.records.map(({ data }) => data) : answer.code;
 };
 
@@ -231,7 +231,8 @@ describe('a container', () => {
     ['pay', 'pay_api', [4]],
   ])('%s gets its own address first for %s, and then the other backends', (asker, name, hosts) => {
     for (const each of Object.values(zones)) {
-      const answer = (turn: number) => hostsOf(each.answer({ name, type: 'A' }, { asker, turn }));
+      const answer = (rotation: number) =>
+        hostsOf(each.answer({ name, type: 'A' }, { asker, rotation }));
       expect(answer(0)).toEqual(hosts);
       expect(answer(1)[0]).toBe(hosts[0]);
     }

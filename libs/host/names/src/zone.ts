@@ -77,7 +77,7 @@ export interface LocalNames {
 
 export interface Asking {
   /** Increases with each query, so that the records of a service rotate. */
-  readonly turn?: number;
+  readonly rotation?: number;
   /** Clients outside the network must use names with the network, such as `db.web`. */
   readonly isOutside?: boolean;
   /** The sandbox of the client, if it is a container of this host. */
@@ -166,7 +166,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     question: { readonly name: string; readonly type: string },
     asking: Asking = {},
   ): ZoneAnswer {
-    const { turn = 0, local } = asking;
+    const { rotation = 0, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
     const readings = this.readingsOf(name, asking);
     let addresses: Resolved | undefined;
@@ -184,7 +184,11 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
       own.every((each) => each.data !== data),
     );
     const { idle } = addresses;
-    return { code: 'found', records: [...own, ...rotated(others, turn)], ...(idle && { idle }) };
+    return {
+      code: 'found',
+      records: [...own, ...rotated(others, rotation)],
+      ...(idle && { idle }),
+    };
   }
 
   /** Returns the containers that have the name, also if it does not lead to them now. */
@@ -416,9 +420,9 @@ function recordOf(of: Address): ZoneRecord {
   return { type: of.family === 4 ? 'A' : 'AAAA', data: formatAddress(of) };
 }
 
-function rotated(records: readonly ZoneRecord[], turn: number): readonly ZoneRecord[] {
+function rotated(records: readonly ZoneRecord[], rotation: number): readonly ZoneRecord[] {
   if (records.length < 2) return records;
-  const first = turn % records.length;
+  const first = rotation % records.length;
   return [...records.slice(first), ...records.slice(0, first)];
 }
 

@@ -13,7 +13,7 @@ import { NamespaceFiles } from './namespace-files';
 import type { Answer, Call, Judged, WorkerSettings } from './netlink-kernel';
 import { endRefused, forgetOutbound, track, type AskJudge } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
-import { beginTurn } from './pause';
+import { beginTimeSlice } from './pause';
 import { readDevices } from './read-devices';
 import { readFlows } from './read-flows';
 import { Translations } from './translations';
@@ -121,7 +121,7 @@ async function answer(id: number, call: Call): Promise<unknown> {
 
 parentPort?.on('message', (message: { id: number; call: Call } | Judged) => {
   const { id } = message;
-  beginTurn();
+  beginTimeSlice();
   if ('verdicts' in message) return judging.get(id)?.(message.verdicts);
   answer(id, message.call).then(
     (result) => parentPort?.postMessage({ id, result: JSON.stringify(result) } satisfies Answer),

@@ -3,16 +3,16 @@
 import { setImmediate } from 'node:timers/promises';
 
 /** Short against the time of an attach, and long enough that an attach itself rarely pauses. */
-const turnMs = 4;
-let turnStartMs = 0;
+const timeSliceMs = 4;
+let sliceStartMs = 0;
 
-/** A new call has a whole turn. */
-export function beginTurn(): void {
-  turnStartMs = performance.now();
+/** A new call has a whole time slice. */
+export function beginTimeSlice(): void {
+  sliceStartMs = performance.now();
 }
 
 export async function pause(): Promise<void> {
-  if (performance.now() - turnStartMs < turnMs) return;
+  if (performance.now() - sliceStartMs < timeSliceMs) return;
   await setImmediate();
-  beginTurn();
+  beginTimeSlice();
 }

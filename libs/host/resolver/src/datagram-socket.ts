@@ -1,5 +1,5 @@
 // UDP sockets that are given only addresses. By default, Node treats each address as a name to look
-// up, which delays each datagram by a turn of its event loop.
+// up, which delays each datagram by an iteration of its event loop.
 
 import { createSocket, type Socket } from 'node:dgram';
 

@@ -36,7 +36,7 @@ async function lookUp(options: Partial<PolicyUpstreamOptions>, patterns = ['api.
     patternsFor: () => patterns,
     hasFetched: (_, target) => target === cached,
     learn: async (_, lookups) => {
-      for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
+      for (let round = 0; round < 20; round += 1) await Promise.resolve();
       learned.push(...lookups.flatMap(({ targets }) => targets.map(({ target }) => target)));
     },
   };

@@ -72,7 +72,10 @@ export class ResolverLink {
     return this.#connecting;
   }
 
-  /** The changes of one turn of the event loop are applied together. Without a connection, the next one gets the whole state. */
+  /**
+   * The changes of one iteration of the event loop are applied together. Without a connection, the
+   * next one gets the whole state.
+   */
   send(change: ResolverChange): void {
     if (this.#connection === null) return;
     if (this.#unsent.push(change) === 1) setImmediate(() => this.#flush());

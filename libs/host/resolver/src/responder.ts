@@ -38,7 +38,7 @@ const elsewhereMs = 1_000;
 export class Responder {
   readonly failed = new FailedLookups();
   readonly #searches = new RefusedSearches();
-  #turn = 0;
+  #rotation = 0;
 
   /** Null if the message gets no answer. */
   async respond(
@@ -50,8 +50,8 @@ export class Responder {
     const read = readMessage(message, via);
     if (read.kind === 'nothing') return null;
     if (read.kind === 'refusal') return read.reply;
-    this.#turn = (this.#turn + 1) % 0x10000;
-    const own = lookUp(read.question, view, this.#turn);
+    this.#rotation = (this.#rotation + 1) % 0x10000;
+    const own = lookUp(read.question, view, this.#rotation);
     const nowMs = systemTime.monotonicMs();
     const answer = this.#searches.check(view.asker, read.question.name, own, nowMs);
     const reply = await this.#reply(read.question, answer, { message, via, view, upstream });

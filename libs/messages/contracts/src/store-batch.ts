@@ -1,5 +1,5 @@
 // Several requests to the store in one message, executed in order. Each has its own sequence number, revision and
-// result. Clients send all requests of one turn this way.
+// result. Clients send all requests of one iteration this way.
 
 import { errorBodySchema } from './each-contract';
 import * as z from 'zod';

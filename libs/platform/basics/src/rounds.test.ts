@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { beforeEach, expect, it } from '@jest/globals';
 import { Rounds } from './rounds';
 
@@ -29,7 +29,7 @@ function fire(): number[] {
 
 async function end(hasWork = false): Promise<void> {
   ends.at(-1)?.(hasWork);
-  await turn();
+  await nextIteration();
 }
 
 it('runs one more round for all calls during a round', async () => {

@@ -38,11 +38,11 @@ export async function atMost<Result>(
 export function every(time: Pick<Time, 'after'>, ms: number, action: () => void): () => void {
   let cancel = (): void => undefined;
   const again = (): void => {
-    const turn = (): void => {
+    const repeat = (): void => {
       again();
       action();
     };
-    cancel = time.after(ms, turn, true);
+    cancel = time.after(ms, repeat, true);
   };
   again();
   return () => cancel();

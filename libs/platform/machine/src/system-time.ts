@@ -20,7 +20,7 @@ export const systemTime: Time = {
 /** The regular actions, by the time at which they are due. */
 const due = new Map<number, Set<{ readonly action: () => void }>>();
 
-/** So the actions for every 200 ms, 1 s and 5 s all run in one turn of the event loop. */
+/** So the actions for every 200 ms, 1 s and 5 s all run in one iteration of the event loop. */
 function atNextMultiple(ms: number, action: () => void): () => void {
   const nowMs = performance.now();
   const atMs = (Math.floor((nowMs + earlyMs) / ms) + 1) * ms;

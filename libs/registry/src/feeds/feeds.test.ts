@@ -1,4 +1,4 @@
-// The feeds of many hosts, with turns of the event loop under the test's control.
+// The feeds of many hosts, with iterations of the event loop under the test's control.
 
 import { expect, it } from '@jest/globals';
 import { keys, type KeyValue } from '@skein/contracts';
@@ -14,9 +14,9 @@ function stored(key: string, record: object): KeyValue {
   return { key, value: JSON.stringify(record), createRevision: 1, modRevision: 1, version: 1 };
 }
 
-it('sends a change to many hosts over several turns, and confirms it after the last', async () => {
-  const turns: (() => void)[] = [];
-  const time = { ...systemTime, soon: (action: () => void): void => void turns.push(action) };
+it('sends a change to many hosts over several iterations, and confirms it after the last', async () => {
+  const iterations: (() => void)[] = [];
+  const time = { ...systemTime, soon: (action: () => void): void => void iterations.push(action) };
   const view = new FreshView({ store: createMemoryStore(), time, logger });
   const sent: string[] = [];
   const program: Program = async (host, { revision: programmed, digest }) => {
@@ -36,9 +36,9 @@ it('sends a change to many hosts over several turns, and confirms it after the l
     .then(({ behind }) => ({ behind, sent: [...sent] }));
 
   const counts = [sent.length];
-  for (const turn of turns) {
+  for (const iteration of iterations) {
     await settled();
-    turn();
+    iteration();
     counts.push(sent.length);
   }
   // Each share has 201 items.

@@ -1,12 +1,13 @@
-// Spreads the requests of all feeds over several turns of the event loop. A batch of attaches in a network of a thousand hosts takes
-// seconds to send, and meanwhile the registry must answer heartbeats and renew its own lease.
+// Spreads the requests of all feeds over several iterations of the event loop. A batch of attaches
+// in a network of a thousand hosts takes seconds to send, and meanwhile the registry must answer
+// heartbeats and renew its own lease.
 
 import type { Time } from '@skein/basics';
 import { shareKinds } from '@skein/share';
 import { deltaIn, type ProgramRequest } from './agent-programs';
 
-/** The items and backends that are sent before other work gets a turn: 10 to 20 ms. */
-const itemsPerTurn = 5_000;
+/** The items and backends that are sent before other work can run: 10 to 20 ms. */
+const itemsPerIteration = 5_000;
 /** A request without items costs as much as this many. */
 const itemsPerRequest = 25;
 
@@ -16,9 +17,12 @@ export class PushPacer {
 
   constructor(private readonly time: Pick<Time, 'soon'>) {}
 
-  /** Whether a request may be sent now. If not, `retry` is called once in a later turn, in the order of arrival. */
+  /**
+   * Whether a request may be sent now. If not, `retry` is called once in a later iteration, in the
+   * order of arrival.
+   */
   admits(retry: () => void): boolean {
-    if (this.#items < itemsPerTurn) return true;
+    if (this.#items < itemsPerIteration) return true;
     this.#waiting.add(retry);
     return false;
   }
@@ -30,13 +34,13 @@ export class PushPacer {
     for (const kind of shareKinds)
       this.#items += (put[kind]?.length ?? 0) + (removed[kind]?.length ?? 0);
     for (const { backends } of put.services ?? []) this.#items += backends.length;
-    if (this.#items >= itemsPerTurn) this.time.soon(() => this.#nextTurn());
+    if (this.#items >= itemsPerIteration) this.time.soon(() => this.#nextIteration());
   }
 
-  #nextTurn(): void {
+  #nextIteration(): void {
     this.#items = 0;
     for (const retry of this.#waiting) {
-      if (this.#items >= itemsPerTurn) return;
+      if (this.#items >= itemsPerIteration) return;
       this.#waiting.delete(retry);
       retry();
     }

@@ -38,11 +38,11 @@ function beat(host: string, dead: string[] = [], more: object = {}): number | un
   }).restMs;
 }
 
-/** Returns the hosts that are marked as down meanwhile. `turn` runs every half second. */
-async function pass(ms: number, turn = (): unknown => undefined): Promise<string[]> {
+/** Returns the hosts that are marked as down meanwhile. `onTick` runs every half second. */
+async function pass(ms: number, onTick = (): unknown => undefined): Promise<string[]> {
   const down: string[] = [];
   for (let passed = 0; passed < ms; passed += 500) {
-    turn();
+    onTick();
     world.domain.pace.check();
     world.now += 500;
     down.push(...(await world.domain.liveness.check()));
@@ -83,11 +83,11 @@ it('gives no quiet time to a host with a fenced network', async () => {
 it('calls a quiet host that others doubt, and keeps it up if it answers', async () => {
   beat('h3');
   await pass(3_000);
-  const turn = (): void => {
+  const onTick = (): void => {
     if (called.splice(0).includes('h3')) beat('h3');
     for (const host of ['h1', 'h2']) beat(host, ['h3']);
   };
-  expect(await pass(20_000, turn)).toEqual([]);
+  expect(await pass(20_000, onTick)).toEqual([]);
 });
 
 it('marks a quiet host as down soon after the first doubt if it does not answer', async () => {

@@ -83,14 +83,14 @@ export class ProblemFinder {
       movedDeviceProblems(domain, this.#context()),
     ]);
     this.workMs = 0;
-    const hosts = await this.#inTurn(() =>
+    const hosts = await this.#inOwnIteration(() =>
       domain.view.state
         .hosts()
         .map(domain.queries.hostViewer())
         .sort((a, b) => (a.name < b.name ? -1 : 1)),
     );
     const nowMs = time.wallMs();
-    const ofHosts = await this.#inTurn(() => [
+    const ofHosts = await this.#inOwnIteration(() => [
       ...this.#hosts.find(hosts),
       ...managerProblems(managers, hosts),
       ...layoutProblems(managers.managers, hosts),
@@ -109,7 +109,7 @@ export class ProblemFinder {
     this.#ofContainers = new Map();
     const found: RaisedProblem[][] = [];
     for (const entry of state.networks()) {
-      const problems = await this.#inTurn(() => {
+      const problems = await this.#inOwnIteration(() => {
         const network = domain.queries.network(entry);
         const own = network.hosts.flatMap((id) => hostsById.get(id) ?? []);
         const mark = markOf(state, entry);
@@ -129,7 +129,7 @@ export class ProblemFinder {
       });
       found.push(problems);
     }
-    const ofAll = await this.#inTurn(() => [
+    const ofAll = await this.#inOwnIteration(() => [
       ...wireguardProblems(state, hosts),
       ...unmetDependencies(state),
     ]);
@@ -137,7 +137,7 @@ export class ProblemFinder {
   }
 
   /** Lets waiting requests go first, and counts the time of the work. */
-  async #inTurn<Result>(work: () => Result): Promise<Result> {
+  async #inOwnIteration<Result>(work: () => Result): Promise<Result> {
     const { time } = this.sources;
     await new Promise<void>((resolve) => time.soon(resolve));
     const startMs = time.monotonicMs();

@@ -46,7 +46,7 @@ import { KeyValues } from './key-values';
 import { LeaseHandlers } from './lease-handlers';
 import { Listener, type ListenOptions } from './listener';
 import type { EtcdApiPorts } from './ports';
-import { maxOpenRequests, takeInTurn } from './request-flow';
+import { maxOpenRequests, takeInOrder } from './request-flow';
 import { writes } from './requests';
 import { snapshot } from './snapshot';
 import { WatchStream } from './watch-stream';
@@ -199,7 +199,7 @@ export class EtcdApi {
     return (call) => {
       const stop = this.follow(call, 'operator', () => undefined);
       let last = Promise.resolve();
-      takeInTurn(call, (request: LeaseKeepAliveRequest) => {
+      takeInOrder(call, (request: LeaseKeepAliveRequest) => {
         last = this.renew(call, leases, request).catch((thrown: unknown) => {
           stop();
           call.emit('error', etcdErrorOf(thrown));
@@ -227,7 +227,7 @@ export class EtcdApi {
     call.pause();
     this.callers.demand('viewer', call.metadata).then(
       () => {
-        takeInTurn(call, (request: WatchRequest) => stream.receive(request));
+        takeInOrder(call, (request: WatchRequest) => stream.receive(request));
         call.resume();
       },
       (thrown: unknown) => {

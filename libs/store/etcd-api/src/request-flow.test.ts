@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, it } from '@jest/globals';
-import { takeInTurn } from './request-flow';
+import { takeInOrder } from './request-flow';
 
 it('takes no more requests while the client does not read the answers', async () => {
   const unread: (() => void)[] = [];
@@ -13,15 +13,15 @@ it('takes no more requests while the client does not read the answers', async ()
     write: (_, __, done) => void unread.push(done),
   });
   const handled: number[] = [];
-  takeInTurn(call, async (request: number) => {
+  takeInOrder(call, async (request: number) => {
     handled.push(request);
     call.write(request);
   });
-  for (let n = 0; n < 200; n += 1) await turn();
+  for (let n = 0; n < 200; n += 1) await nextIteration();
   expect(handled.length).toBeLessThan(50);
   while (handled.length < total) {
     for (const done of unread.splice(0)) done();
-    await turn();
+    await nextIteration();
   }
   expect(handled).toEqual(Array.from({ length: total }, (_, at) => at + 1));
 });

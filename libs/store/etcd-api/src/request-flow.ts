@@ -9,7 +9,10 @@ type Call = Pick<Readable, 'on' | 'once' | 'pause' | 'resume'> &
   Pick<Writable, 'writableNeedDrain'>;
 
 /** Takes the requests of a stream one after the other, and none while the client does not read the answers. */
-export function takeInTurn<Request>(call: Call, handle: (request: Request) => Promise<void>): void {
+export function takeInOrder<Request>(
+  call: Call,
+  handle: (request: Request) => Promise<void>,
+): void {
   call.on('data', (request: Request) => {
     call.pause();
     void handle(request).then(() => {

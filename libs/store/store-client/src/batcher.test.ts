@@ -42,7 +42,7 @@ const put = (batcher: Batcher, key: string, deadline = longDeadline(), value = '
 const get = (batcher: Batcher, key: string, deadline = longDeadline()) =>
   batcher.send('range', { key }, deadline, {});
 /** Runs all microtasks and next ticks. */
-const nextTurn = () => new Promise<void>((resolve) => setImmediate(resolve));
+const nextIteration = () => new Promise<void>((resolve) => setImmediate(resolve));
 const codeOf = (call: Promise<unknown>) =>
   call.then(
     () => 'answered',
@@ -58,7 +58,7 @@ afterEach(() => {
 });
 
 describe('batcher', () => {
-  it('sends the calls of a turn and of its continuations in one message, in order', async () => {
+  it('sends the calls of an iteration and of its continuations in one message, in order', async () => {
     const { sent, ports } = recorded();
     const batcher = new Batcher(ports, true);
     void put(batcher, 'a');
@@ -66,14 +66,14 @@ describe('batcher', () => {
       .then(() => undefined)
       .then(() => put(batcher, 'b'));
     void put(batcher, 'c');
-    await nextTurn();
+    await nextIteration();
     expect(sent.map(({ verb, keys }) => [verb, keys])).toEqual([['batch', ['a', 'c', 'b']]]);
   });
 
   it('sends a single call without a batch', async () => {
     const { sent, ports } = recorded();
     const call = put(new Batcher(ports, true), 'a');
-    await nextTurn();
+    await nextIteration();
     sent[0]?.answer({ revision: 7 });
     expect(sent[0]?.verb).toBe('put');
     expect(await call).toEqual({ revision: 7 });
@@ -84,11 +84,11 @@ describe('batcher', () => {
     const batcher = new Batcher(ports, true);
     for (let at = 0; at < maxBatchesInFlight + 3; at += 1) {
       void put(batcher, `k${at}`);
-      await nextTurn();
+      await nextIteration();
     }
     expect(sent).toHaveLength(maxBatchesInFlight);
     sent[0]?.answer({ revision: 1 });
-    await nextTurn();
+    await nextIteration();
     expect(sent.at(-1)).toMatchObject({ verb: 'batch', keys: ['k2', 'k3', 'k4'] });
   });
 
@@ -97,7 +97,7 @@ describe('batcher', () => {
     const batcher = new Batcher(ports, true);
     const calls = ['a', 'b', 'c'].map((key) => put(batcher, key));
     const codes = Promise.all(calls.map(codeOf));
-    await nextTurn();
+    await nextIteration();
     const error = { code: 'lease_not_found', message: 'no', field: 'lease' };
     sent[0]?.answer({ replies: [done(1), { ok: false, error }, done(2)] });
     expect(await codes).toEqual(['answered', 'lease_not_found', 'answered']);
@@ -108,9 +108,9 @@ describe('batcher', () => {
     const { sent, ports } = recorded();
     const batcher = new Batcher(ports, false);
     const [, second] = [get(batcher, 'a'), get(batcher, 'b')];
-    await nextTurn();
+    await nextIteration();
     sent[0]?.answer({ replies: [{ ok: true, reply: {} }, { ok: 'alone' }] });
-    await nextTurn();
+    await nextIteration();
     expect(sent[1]).toMatchObject({ verb: 'range', keys: ['b'] });
     sent[1]?.answer({ count: 1 });
     expect(await second).toEqual({ count: 1 });
@@ -121,12 +121,12 @@ describe('batcher', () => {
     const large = new Batcher(ports, true);
     const value = 'v'.repeat(maxBatchCharacters / 2);
     for (const key of ['a', 'b', 'c']) void put(large, key, longDeadline(), value);
-    await nextTurn();
+    await nextIteration();
     expect(sent.map(({ keys }) => keys)).toEqual([['a'], ['b']]);
     sent.length = 0;
     const many = new Batcher(ports, true);
     for (let at = 0; at < maxBatchRequests + 1; at += 1) void put(many, `${at}`);
-    await nextTurn();
+    await nextIteration();
     expect(sent.map(({ keys }) => keys.length)).toEqual([maxBatchRequests, 1]);
   });
 
@@ -134,7 +134,7 @@ describe('batcher', () => {
     const { sent, ports } = recorded();
     const batcher = new Batcher(ports, true);
     const codes = Promise.all([codeOf(put(batcher, 'a')), codeOf(put(batcher, 'b'))]);
-    await nextTurn();
+    await nextIteration();
     sent[0]?.fail(new SkeinError('unavailable', 'no server'));
     expect(await codes).toEqual(['unavailable', 'unavailable']);
   });
@@ -144,20 +144,20 @@ describe('batcher', () => {
     const batcher = new Batcher(ports, true);
     for (let at = 0; at < maxBatchesInFlight; at += 1) {
       void put(batcher, `old${at}`).catch(() => undefined);
-      await nextTurn();
+      await nextIteration();
     }
     void put(batcher, 'new');
-    await nextTurn();
+    await nextIteration();
     expect(sent).toHaveLength(maxBatchesInFlight);
     batcher.leaderChanged();
-    await nextTurn();
+    await nextIteration();
     expect(sent.at(-1)?.keys).toEqual(['new']);
     // Late answers of the previous leader must not allow more batches in flight to the new one.
     for (const each of sent.slice(0, maxBatchesInFlight)) each.answer({ revision: 1 });
-    await nextTurn();
+    await nextIteration();
     for (const key of ['n1', 'n2', 'n3']) {
       void put(batcher, key);
-      await nextTurn();
+      await nextIteration();
     }
     expect(sent).toHaveLength(maxBatchesInFlight + maxBatchesInFlight);
   });
@@ -173,7 +173,7 @@ describe('deadlines in a batch', () => {
     const ask = isForWrites ? put : get;
     const short = codeOf(ask(batcher, 'short', Deadline.after(50)));
     const long = codeOf(ask(batcher, 'long', Deadline.after(5_000)));
-    await nextTurn();
+    await nextIteration();
     await jest.advanceTimersByTimeAsync(60);
     expect(await short).toBe(code);
     sent[0]?.answer({ replies: [done(1), done(2)] });
@@ -185,14 +185,14 @@ describe('deadlines in a batch', () => {
     const batcher = new Batcher(ports, true);
     for (let at = 0; at < maxBatchesInFlight; at += 1) {
       void put(batcher, `k${at}`).catch(() => undefined);
-      await nextTurn();
+      await nextIteration();
     }
     const code = codeOf(put(batcher, 'waiting', Deadline.after(50)));
-    await nextTurn();
+    await nextIteration();
     await jest.advanceTimersByTimeAsync(60);
     expect(await code).toBe('unavailable');
     sent[0]?.answer({ revision: 1 });
-    await nextTurn();
+    await nextIteration();
     expect(sent).toHaveLength(maxBatchesInFlight);
   });
 
@@ -210,7 +210,7 @@ describe('deadlines in a batch', () => {
     ] as const) {
       void put(batcher, key, deadline).catch(() => undefined);
     }
-    await nextTurn();
+    await nextIteration();
     expect(deadlines).toEqual([last]);
   });
 });

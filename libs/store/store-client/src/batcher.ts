@@ -1,5 +1,6 @@
-// Collects the requests of one turn, and those made while batches are in flight, into one message. A single request is sent without a
-// batch. Each request has its own deadline, answer and error. The caller decides about retries.
+// Collects the requests of one iteration, and those made while batches are in flight, into one
+// message. A single request is sent without a batch. Each request has its own deadline, answer and
+// error. The caller decides about retries.
 
 import {
   batchContract,
@@ -82,7 +83,8 @@ export class Batcher {
   private schedule(): void {
     if (this.isScheduled || this.queue.length === 0 || this.inFlight >= maxBatchesInFlight) return;
     this.isScheduled = true;
-    // After all microtasks of the turn, so that requests caused by the answers of one batch share a message.
+    // After all microtasks of the iteration, so that requests caused by the answers of one batch
+    // share a message.
     queueMicrotask(() => process.nextTick(() => this.flush()));
   }
 

@@ -49,7 +49,9 @@ import { ClientWatch } from './watch-client';
 export interface StoreClientOptions {
   /** Default 5 s. */
   readonly timeoutMs?: number;
-  /** False: each call is a message of its own. Default: the calls of one turn share a message. */
+  /**
+   * False: each call is a message of its own. Default: the calls of one iteration share a message.
+   */
   readonly batching?: boolean;
   /** Default: the system clock, which batching always uses. */
   readonly time?: Time;

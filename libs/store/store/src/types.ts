@@ -75,7 +75,7 @@ export type StoreRequest =
   | ({ readonly type: 'setSettings' } & Partial<StoreSettings> & Repeatable)
   | { readonly type: 'setProtocol'; readonly version: number };
 
-/** One log entry: the requests collected in one turn. Each has its own revision and result. */
+/** One log entry: the requests collected in one iteration. Each has its own revision and result. */
 export interface StoreCommand {
   /**
    * The leader's clock when it proposed the entry, in milliseconds since the epoch. The store has no other source of

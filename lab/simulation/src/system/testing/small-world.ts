@@ -133,7 +133,7 @@ export class SmallWorld {
     let isDone = false;
     const applying = host.kernel.portFor(host.place.time).apply(changes);
     void applying.then(() => (isDone = true));
-    for (let turn = 0; turn < 1_000 && !isDone; turn += 1) {
+    for (let round = 0; round < 1_000 && !isDone; round += 1) {
       this.queue.runNext();
       await new Promise<void>((resolve) => void setImmediate(resolve));
     }

@@ -42,7 +42,7 @@ function open() {
 }
 
 async function settled(): Promise<void> {
-  for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
+  for (let round = 0; round < 20; round += 1) await Promise.resolve();
 }
 
 it('lets only the network with the long sweep wait, and joins its changes meanwhile', async () => {

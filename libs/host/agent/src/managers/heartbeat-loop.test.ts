@@ -86,7 +86,7 @@ async function next(): Promise<number> {
   const waited = timer.at - now;
   now = Math.max(now, timer.at);
   timer.action();
-  for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
+  for (let round = 0; round < 20; round += 1) await Promise.resolve();
   return waited;
 }
 

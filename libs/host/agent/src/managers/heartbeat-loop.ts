@@ -267,7 +267,7 @@ export class HeartbeatLoop {
     });
     // A registry that does not know this boot tells its version only at the registration.
     if (!reply.registerAgain && isTooOld(reply)) throw managersTooOld();
-    // The last turn of the quiet time sends the next heartbeat.
+    // The last round of the quiet time sends the next heartbeat.
     const untilMs = sentAt.monotonicMs + (reply.restMs ?? 0) - quietLookMs;
     this.#quiet = reply.restMs === undefined ? undefined : { untilMs, news };
     this.#isRestored = reply.isRestored === true;

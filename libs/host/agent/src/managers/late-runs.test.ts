@@ -78,7 +78,7 @@ function stop(atMs: number): void {
 }
 
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < 500; turn += 1) await Promise.resolve();
+  for (let round = 0; round < 500; round += 1) await Promise.resolve();
 }
 
 /** The store takes the present use. */

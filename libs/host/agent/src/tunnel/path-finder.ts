@@ -29,7 +29,11 @@ interface Pair {
 interface Search {
   readonly endpoint: string | undefined;
   /** While no direct path works. */
-  readonly trial?: { readonly candidates: string; readonly turn: number; readonly until: number };
+  readonly trial?: {
+    readonly candidates: string;
+    readonly attempt: number;
+    readonly until: number;
+  };
 }
 
 export class PathFinder {
@@ -110,10 +114,10 @@ function searched(
   const candidates = endpoints.join();
   const last = before?.trial?.candidates === candidates ? before.trial : undefined;
   if (before !== undefined && last !== undefined && now < last.until) return before;
-  const turn = last === undefined ? 0 : last.turn + 1;
-  const endpoint = endpoints[turn % endpoints.length];
+  const attempt = last === undefined ? 0 : last.attempt + 1;
+  const endpoint = endpoints[attempt % endpoints.length];
   // A host gossips at its address within its own site.
   const isPrivate = endpoint !== undefined && withoutPort(endpoint) === withoutPort(gossip);
-  const until = now + (turn === 0 && isPrivate ? firstPrivateMs : candidateMs);
-  return { endpoint, trial: { candidates, turn, until } };
+  const until = now + (attempt === 0 && isPrivate ? firstPrivateMs : candidateMs);
+  return { endpoint, trial: { candidates, attempt, until } };
 }

@@ -15,7 +15,7 @@ import type { PlannedPeer, TunnelPlan } from '@skein/dataplane';
 import { fault, type Fault } from '@skein/problems';
 import type { Poster } from '../mailbox';
 import { FirstHandshakes } from './first-handshakes';
-import { HandshakeTurns } from './handshake-turns';
+import { HandshakeOrder } from './handshake-order';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
 import { PathFinder } from './path-finder';
@@ -46,7 +46,7 @@ export class Tunnel {
   readonly paths: PathFinder;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
-  readonly #turns: HandshakeTurns;
+  readonly #handshakeOrder: HandshakeOrder;
   /** Undefined before the first share. */
   #peers: readonly TunnelPeer[] | undefined;
   #overruled: readonly ShareNetwork[] = [];
@@ -66,7 +66,7 @@ export class Tunnel {
   constructor(private readonly options: TunnelOptions) {
     this.#keys = new OwnKeys(options, () => this.#programNewPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
-    this.#turns = new HandshakeTurns(options.hostId, options.time);
+    this.#handshakeOrder = new HandshakeOrder(options.hostId, options.time);
     this.#waiters = new Waiters(options.time);
     this.#plan = options.storage.plan;
     this.paths = new PathFinder(this.#plan);
@@ -187,7 +187,11 @@ export class Tunnel {
     const facts = { self, port, mtu: underlay.tunnelMtu, keys, peers, found };
     this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
     const planned = planTunnel({ ...facts, paths: this.paths, previous });
-    const plan = this.#turns.apply(this.#first.withoutRestarting(planned), previous, this.#reached);
+    const plan = this.#handshakeOrder.apply(
+      this.#first.withoutRestarting(planned),
+      previous,
+      this.#reached,
+    );
     if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
     this.#plan = plan;
     return true;

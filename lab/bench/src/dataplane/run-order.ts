@@ -3,7 +3,7 @@
 
 import { shuffle, type RandomSource } from '@skein/swim';
 
-export interface Turns<Way> {
+export interface Runs<Way> {
   readonly compared: readonly Way[];
   /** How many times the compared connections are measured. */
   readonly pairs: number;
@@ -11,7 +11,10 @@ export interface Turns<Way> {
   readonly others: readonly Way[];
 }
 
-export function turnsOf<Way>(random: RandomSource, { compared, pairs, others }: Turns<Way>): Way[] {
+export function runOrderOf<Way>(
+  random: RandomSource,
+  { compared, pairs, others }: Runs<Way>,
+): Way[] {
   const groups = [
     ...Array.from({ length: pairs }, () => inAnyOrder(random, compared)),
     ...others.map((other) => [other]),

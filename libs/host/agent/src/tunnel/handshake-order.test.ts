@@ -1,6 +1,6 @@
 import { expect, it } from '@jest/globals';
 import type { TunnelPlan } from '@skein/dataplane';
-import { HandshakeTurns } from './handshake-turns';
+import { HandshakeOrder } from './handshake-order';
 
 const hosts = ['h1', 'h3'];
 
@@ -28,10 +28,10 @@ function beginnings(
   reached: readonly string[],
 ): Record<string, number> {
   let now = 0;
-  const turns = new HandshakeTurns('h2', { monotonicMs: () => now });
+  const handshakeOrder = new HandshakeOrder('h2', { monotonicMs: () => now });
   const found: Record<string, number> = {};
   for (let plan = previous; now < 2_000; now += 10) {
-    plan = turns.apply(planAt(now), plan, new Set(reached));
+    plan = handshakeOrder.apply(planAt(now), plan, new Set(reached));
     for (const { host, keepaliveSeconds } of plan?.peers ?? [])
       if (keepaliveSeconds === 25) found[host] ??= now;
   }

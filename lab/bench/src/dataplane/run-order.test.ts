@@ -1,15 +1,15 @@
 import { describe, expect, it } from '@jest/globals';
 import { seededRandom } from '@skein/swim';
-import { turnsOf } from './turns';
+import { runOrderOf } from './run-order';
 
-const turns = { compared: ['skein', 'swarm'], pairs: 3, others: ['bridge', 'veth'] };
+const runs = { compared: ['skein', 'swarm'], pairs: 3, others: ['bridge', 'veth'] };
 
 function rounds(seed: number, count: number): string[][] {
   const random = seededRandom(seed);
-  return Array.from({ length: count }, () => turnsOf(random, turns));
+  return Array.from({ length: count }, () => runOrderOf(random, runs));
 }
 
-describe('turns of a round', () => {
+describe('runs of a round', () => {
   it('contain adjacent pairs, and each of the others once', () => {
     for (const round of rounds(1, 50)) {
       expect(round.filter((name) => name === 'bridge' || name === 'veth')).toHaveLength(2);
@@ -22,7 +22,7 @@ describe('turns of a round', () => {
 
   it('start with any of the connections', () => {
     const firsts = rounds(1, 200).map(([first]) => first);
-    for (const way of [...turns.compared, ...turns.others]) {
+    for (const way of [...runs.compared, ...runs.others]) {
       expect(firsts.filter((first) => first === way).length).toBeGreaterThan(20);
     }
   });

@@ -1,11 +1,11 @@
-// Runs the turns of tests on a network named `web`. Each command runs alone on a newly read view, and is committed to the real store in
-// memory.
+// Runs the batches of tests on a network named `web`. Each command runs alone on a newly read view,
+// and is committed to the real store in memory.
 
 import { keys, type NetworkCommand } from '@skein/contracts';
 import { cause, FixtureStore } from './fixture';
 import { NetworkView } from '../src/network-view';
 import { type SubnetSpec } from '../src/subnet-plan';
-import { Turn, type TurnContext } from '../src/turn';
+import { Batch, type BatchContext } from '../src/batch';
 
 export const restMs = 1_000;
 /** Replaced by `reset`. */
@@ -23,11 +23,11 @@ export const view = () => {
   if (content === null) throw new Error('no network');
   return new NetworkView(content);
 };
-export const turnOn = (one: NetworkView, now = 10_000, more: Partial<TurnContext> = {}) => {
+export const batchOn = (one: NetworkView, now = 10_000, more: Partial<BatchContext> = {}) => {
   const fencing = store.get(keys.actor('network', 'web'))?.createRevision ?? 0;
   const key = keys.actor('network', 'web');
   const fence = { key, target: 'createRevision', operator: '=', value: fencing } as const;
-  return new Turn(one, { fence, fencing, now, monotonicMs: now, restMs, ...more });
+  return new Batch(one, { fence, fencing, now, monotonicMs: now, restMs, ...more });
 };
 export const allocate = (...requests: (string | [string, object])[]): NetworkCommand => ({
   kind: 'allocate',
@@ -43,12 +43,12 @@ export const release = (...endpointIds: string[]): NetworkCommand => ({
   cause: { request: 'r2', at: 2_000 },
 });
 
-/** Runs one command in its own turn on a newly read view. */
+/** Runs one command in its own batch on a newly read view. */
 export function run(command: NetworkCommand, now = 10_000) {
   const one = view();
-  const turn = turnOn(one, now);
-  const outcome = turn.run(command);
-  if (outcome?.ok === true && !store.commit(turn.transaction()).succeeded) {
+  const batch = batchOn(one, now);
+  const outcome = batch.run(command);
+  if (outcome?.ok === true && !store.commit(batch.transaction()).succeeded) {
     throw new Error('not committed');
   }
   return outcome;

@@ -14,9 +14,9 @@ import {
   restMs,
   run,
   store,
-  turnOn,
+  batchOn,
   view,
-} from '../test/turn-fixture';
+} from '../test/batch-fixture';
 
 fc.configureGlobal({ seed: 1 });
 
@@ -107,9 +107,9 @@ describe('a dynamic address', () => {
     create({ cidr: '10.0.0.0/24' });
     run(allocate('a', 'b', 'c'));
     run(release('c'));
-    const turn = turnOn(view());
-    turn.run(allocate('d'));
-    expect(turn.transaction().success[0]).toMatchObject({ key: '/skein/address/web/4-0a000005' });
+    const batch = batchOn(view());
+    batch.run(allocate('d'));
+    expect(batch.transaction().success[0]).toMatchObject({ key: '/skein/address/web/4-0a000005' });
   });
 });
 
@@ -196,12 +196,12 @@ describe('an allocation', () => {
   });
 });
 
-describe('the transaction of a turn', () => {
+describe('the transaction of a batch', () => {
   const commit = (transaction: Transaction) => store.commit(transaction).succeeded;
 
   it('succeeds for only one of two that chose the same address', () => {
     create({ cidr: '10.0.0.0/24' });
-    const [first, second] = [turnOn(view()), turnOn(view())];
+    const [first, second] = [batchOn(view()), batchOn(view())];
     first.run(allocate('a'));
     second.run(allocate('b'));
     expect(commit(first.transaction())).toBe(true);
@@ -213,7 +213,7 @@ describe('the transaction of a turn', () => {
     create({ cidr: '10.0.0.0/29', range: '10.0.0.2/32' });
     run(allocate('a'));
     run(release('a'));
-    const [first, second] = [turnOn(view()), turnOn(view())];
+    const [first, second] = [batchOn(view()), batchOn(view())];
     first.run(allocate('b'));
     second.run(allocate('c'));
     expect(commit(first.transaction())).toBe(true);
@@ -223,7 +223,7 @@ describe('the transaction of a turn', () => {
   it('fails if a confirmed address was released meanwhile', () => {
     create({ cidr: '10.0.0.0/24' });
     run(allocate('a'));
-    const old = turnOn(view());
+    const old = batchOn(view());
     expect(old.run(allocate('a'))).toMatchObject({ ok: true });
     run(release('a'));
     expect(commit(old.transaction())).toBe(false);
@@ -231,39 +231,39 @@ describe('the transaction of a turn', () => {
 
   it('always fails after another activation has started', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turns = [allocate('a'), release('nobody')].map((command) => {
-      const turn = turnOn(view());
-      turn.run(command);
-      return turn;
+    const batches = [allocate('a'), release('nobody')].map((command) => {
+      const batch = batchOn(view());
+      batch.run(command);
+      return batch;
     });
     store.apply({ type: 'delete', key: keys.actor('network', 'web') });
     store.put(keys.actor('network', 'web'), {});
-    expect(turns.map((turn) => commit(turn.transaction()))).toEqual([false, false]);
+    expect(batches.map((batch) => commit(batch.transaction()))).toEqual([false, false]);
   });
 
   it('fails if a subnet was added meanwhile', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view());
-    turn.run(allocate('a'));
+    const batch = batchOn(view());
+    batch.run(allocate('a'));
     store.put(keys.network('web'), { ...view().network });
-    expect(commit(turn.transaction())).toBe(false);
+    expect(commit(batch.transaction())).toBe(false);
   });
 
   it('never releases the address of an attached endpoint, even if the view lacks the endpoint', () => {
     create({ cidr: '10.0.0.0/24' });
     run(allocate('a', 'b'));
-    const blind = turnOn(view());
+    const blind = batchOn(view());
     store.put(keys.endpoint('web', 'a'), { id: 'a', host: 'h1', name: 'a', aliases: [] });
     expect(blind.run(release('b', 'a'))).toMatchObject({ ok: true });
     expect(commit(blind.transaction())).toBe(false);
 
-    const turn = turnOn(view());
-    expect(refusalOf(turn.run(release('b', 'a')))).toMatchObject({
+    const batch = batchOn(view());
+    expect(refusalOf(batch.run(release('b', 'a')))).toMatchObject({
       code: 'endpoint_attached',
       field: 'endpointIds.1',
       facts: { endpointId: 'a', addresses: ['10.0.0.2'] },
     });
-    const refused = turn.transaction();
+    const refused = batch.transaction();
     expect(refused.success).toEqual([]);
     store.apply({ type: 'delete', key: keys.endpoint('web', 'a') });
     // The refusal is no longer valid either.
@@ -278,30 +278,30 @@ describe('the transaction of a turn', () => {
   ])('that refuses %s fails if the address has changed hands', (_, command, sortable) => {
     create({ cidr: '10.0.0.0/24' });
     run(allocate('a'));
-    const turn = turnOn(view());
-    expect(turn.run(command)).toMatchObject({ ok: false });
+    const batch = batchOn(view());
+    expect(batch.run(command)).toMatchObject({ ok: false });
     store.apply({ type: 'delete', key: keys.address('web', sortable) });
-    expect(commit(turn.transaction())).toBe(false);
+    expect(commit(batch.transaction())).toBe(false);
   });
 
-  it('leaves commands that need a written key to the next turn', () => {
+  it('leaves commands that need a written key to the next batch', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view());
-    expect(turn.run(allocate('a'))).toMatchObject({ ok: true });
-    expect(turn.run(allocate('a'))).toMatchObject({ ok: true });
-    expect(turn.run(release('a'))).toBeNull();
-    expect(turn.run(allocate(['b', { addresses: ['10.0.0.2'] }]))).toMatchObject({ ok: false });
-    expect(commit(turn.transaction())).toBe(true);
+    const batch = batchOn(view());
+    expect(batch.run(allocate('a'))).toMatchObject({ ok: true });
+    expect(batch.run(allocate('a'))).toMatchObject({ ok: true });
+    expect(batch.run(release('a'))).toBeNull();
+    expect(batch.run(allocate(['b', { addresses: ['10.0.0.2'] }]))).toMatchObject({ ok: false });
+    expect(commit(batch.transaction())).toBe(true);
   });
 
   it('deletes the records of addresses whose rest is over', () => {
     create({ cidr: '10.0.0.0/24' });
     run(allocate('a', 'b', 'c'));
     run(release('a', 'b'), 10_000);
-    const turn = turnOn(view(), 10_000 + restMs);
-    turn.run(allocate('d'));
-    turn.sweep();
-    expect(commit(turn.transaction())).toBe(true);
+    const batch = batchOn(view(), 10_000 + restMs);
+    batch.run(allocate('d'));
+    batch.sweep();
+    expect(commit(batch.transaction())).toBe(true);
     expect(store.addresses('web').map((one) => one.address)).toEqual([
       '10.0.0.1',
       '10.0.0.4',
@@ -314,11 +314,11 @@ describe('the transaction of a turn', () => {
     run(allocate('a'));
     run(release('a'), 10_000);
     run(allocate('a'), 10_001);
-    const turn = turnOn(view(), 10_000 + restMs);
+    const batch = batchOn(view(), 10_000 + restMs);
     const wanted = { addresses: ['10.0.0.2'] };
-    expect(turn.run(allocate(['b', wanted], ['a', wanted]))).toMatchObject({ ok: false });
-    turn.sweep();
-    expect(commit(turn.transaction())).toBe(true);
+    expect(batch.run(allocate(['b', wanted], ['a', wanted]))).toMatchObject({ ok: false });
+    batch.sweep();
+    expect(commit(batch.transaction())).toBe(true);
   });
 });
 
@@ -341,13 +341,13 @@ describe('a view', () => {
         let now = 10_000;
         for (const { isRelease, ids, wanted, wait } of steps) {
           now += wait;
-          const turn = turnOn(kept, now);
+          const batch = batchOn(kept, now);
           const names = ids.map((id) => `e${id}`);
           const rest = wanted === null ? {} : { addresses: [`10.0.0.${wanted}`] };
           const requests = names.map((name): [string, object] => [name, rest]);
-          turn.run(isRelease ? release(...names) : allocate(...requests));
-          turn.sweep();
-          const { succeeded, revision } = store.commit(turn.transaction());
+          batch.run(isRelease ? release(...names) : allocate(...requests));
+          batch.sweep();
+          const { succeeded, revision } = store.commit(batch.transaction());
           expect(succeeded).toBe(true);
           kept.settle(revision, now + restMs);
         }
@@ -373,22 +373,22 @@ describe('a view', () => {
 describe('a store with small transactions', () => {
   const maxOperations = 12;
 
-  it('gets the commands that fit, and the others in the next turn', () => {
+  it('gets the commands that fit, and the others in the next batch', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view(), 10_000, { maxOperations });
-    const outcomes = Array.from({ length: 10 }, (_, n) => turn.run(allocate(`e${n}`)));
+    const batch = batchOn(view(), 10_000, { maxOperations });
+    const outcomes = Array.from({ length: 10 }, (_, n) => batch.run(allocate(`e${n}`)));
     const taken = outcomes.filter((outcome) => outcome !== null).length;
     expect(taken).toBeGreaterThan(1);
     expect(outcomes.slice(taken)).toEqual(Array(10 - taken).fill(null));
-    const { compare, success } = turn.transaction();
+    const { compare, success } = batch.transaction();
     expect(Math.max(compare.length, success.length)).toBeLessThanOrEqual(maxOperations);
   });
 
   it('does not get a command that can never fit', () => {
     create({ cidr: '10.0.0.0/24' });
-    const turn = turnOn(view(), 10_000, { maxOperations });
+    const batch = batchOn(view(), 10_000, { maxOperations });
     const many = Array.from({ length: 20 }, (_, n) => `e${n}`);
-    expect(refusalOf(turn.run(allocate(...many)))).toMatchObject({
+    expect(refusalOf(batch.run(allocate(...many)))).toMatchObject({
       code: 'invalid_request',
       facts: { limit: maxOperations },
     });

@@ -12,7 +12,7 @@ const waitMs = { withoutSession: 100, besideSession: 750 } as const;
 
 type Keys = readonly { readonly publicKey: string }[];
 
-export class HandshakeTurns {
+export class HandshakeOrder {
   /** By host id. */
   #waitsUntil = new Map<string, number>();
 

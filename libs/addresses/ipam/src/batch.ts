@@ -1,5 +1,6 @@
-// One turn of a network's actor: runs waiting commands on the view in order, and builds one transaction that commits all of them or none.
-// Each key is written at most once in a turn. A command that conflicts with this waits for the next turn.
+// One batch of a network's actor: runs waiting commands on the view in order, and builds one
+// transaction that commits all of them or none. Each key is written at most once in a batch. A
+// command that conflicts with this waits for the next batch.
 
 import { unchanged } from '@skein/basics';
 import { keys, maxOperations, type Author, type NetworkCommand } from '@skein/contracts';
@@ -34,7 +35,7 @@ export type CommandReply =
   | { readonly kind: 'update' | 'use' | 'grantSpares' | 'declareService' | 'withdrawService' }
   | { readonly kind: 'repair'; readonly hasShortage?: true };
 
-export interface TurnContext {
+export interface BatchContext {
   /** Comparison that succeeds only while this activation is current. */
   readonly fence: Compare;
   readonly fencing: number;
@@ -46,7 +47,10 @@ export interface TurnContext {
   readonly maxOperations?: number | undefined;
 }
 
-/** A key that the turn's transaction compares. If the transaction is rejected, these keys are read again. */
+/**
+ * A key that the batch's transaction compares. If the transaction is rejected, these keys are read
+ * again.
+ */
 export interface Compared {
   readonly kind: 'address' | 'mac' | WrittenKind | 'condition';
   readonly id: string;
@@ -54,7 +58,7 @@ export interface Compared {
 }
 
 /** Keys that answers depend on, besides the written ones. */
-class TurnDependencies implements Dependencies {
+class BatchDependencies implements Dependencies {
   /** By the key's kind and id, such as `name web`. */
   readonly keys = new Map<string, { kind: Exclude<Compared['kind'], 'condition'>; id: string }>();
   /** Revisions of keys outside of the network. */
@@ -72,14 +76,14 @@ class TurnDependencies implements Dependencies {
   mac(mac: string): void {
     this.key('mac', mac);
   }
-  take(other: TurnDependencies): void {
+  take(other: BatchDependencies): void {
     for (const [name, ground] of other.keys) this.keys.set(name, ground);
     for (const [key, revision] of other.conditions) this.conditions.set(key, revision);
   }
 }
 
-export class Turn {
-  private readonly dependencies = new TurnDependencies();
+export class Batch {
+  private readonly dependencies = new BatchDependencies();
   private readonly written = new Set<string>();
   /** Writes of idempotency keys, which are not part of the network. */
   private readonly remembered: Operation[] = [];
@@ -88,19 +92,20 @@ export class Turn {
 
   constructor(
     private readonly view: NetworkView,
-    private readonly context: TurnContext,
+    private readonly context: BatchContext,
   ) {
-    if (view.mark !== 0) throw new Error('a turn needs a view without uncommitted changes');
+    if (view.mark !== 0) throw new Error('a batch needs a view without uncommitted changes');
   }
 
   /**
-   * Returns null if the command must be run again in the next turn, and has no effect then. A refusal is also valid only after the commit,
-   * which compares the keys that it depends on. The exception is `pool_exhausted`: it depends on the whole network, which is not compared.
+   * Returns null if the command must be run again in the next batch, and has no effect then. A
+   * refusal is also valid only after the commit, which compares the keys that it depends on. The
+   * exception is `pool_exhausted`: it depends on the whole network, which is not compared.
    */
   run(command: NetworkCommand): Outcome<CommandReply> | null {
     const { view } = this;
     const mark = view.mark;
-    const dependencies = new TurnDependencies();
+    const dependencies = new BatchDependencies();
     for (const { key, revision } of command.conditions ?? [])
       dependencies.conditions.set(key, revision);
     const isFirst = mark === 0 && this.dependencies.size === 0;
@@ -110,7 +115,7 @@ export class Turn {
     // A repeated command may itself have changed the keys in its conditions.
     if (outcome.ok && 'isRepeated' in outcome.reply) dependencies.conditions.clear();
     const size = this.size(dependencies.size + 1);
-    const fits = size <= (isFirst ? this.limit : Math.min(turnLimit, this.limit));
+    const fits = size <= (isFirst ? this.limit : Math.min(batchLimit, this.limit));
     const names = view.changes(mark).map(nameOf);
     if (
       fits &&
@@ -152,7 +157,7 @@ export class Turn {
   sweep(): void {
     const { view, context } = this;
     const mark = view.mark;
-    const limit = Math.max(0, Math.min(maxSweptPerTurn, turnLimit - this.size(0), this.room));
+    const limit = Math.max(0, Math.min(maxSweptPerBatch, batchLimit - this.size(0), this.room));
     sweepRested(view, { ...context, limit });
     const names = view.changes(mark).map(nameOf);
     if (names.some((name) => this.written.has(name))) {
@@ -205,7 +210,7 @@ export class Turn {
     ];
   }
 
-  private decide(command: NetworkCommand, dependencies: TurnDependencies): Outcome<CommandReply> {
+  private decide(command: NetworkCommand, dependencies: BatchDependencies): Outcome<CommandReply> {
     const { now, monotonicMs, fencing, restMs } = this.context;
     const { view } = this;
     const { cause } = command;
@@ -221,7 +226,7 @@ export class Turn {
       downHosts,
       ...rest,
     };
-    const room = (): number => Math.min(turnLimit, this.limit) - this.size(dependencies.size + 1);
+    const room = (): number => Math.min(batchLimit, this.limit) - this.size(dependencies.size + 1);
     switch (command.kind) {
       case 'attach':
         return this.refuseUnaware(dependencies) ?? attach(view, command, context);
@@ -258,7 +263,7 @@ export class Turn {
    * Invariant (P9): no host joins a protected network through a registry whose view still has it as
    * clear or open. At its second attempt, the registry makes the network's record a condition.
    */
-  private refuseUnaware({ conditions }: TurnDependencies): Outcome<never> | null {
+  private refuseUnaware({ conditions }: BatchDependencies): Outcome<never> | null {
     const { network } = this.view;
     if (!isProtected(network) || conditions.has(keys.network(network.id))) return null;
     const message = `Network ${network.name} is encrypted or denies connections, and the registry does not know that yet`;
@@ -266,7 +271,7 @@ export class Turn {
   }
 
   /** Two commands that need the same key at different revisions can't both be valid. */
-  private contradicts({ conditions }: TurnDependencies): boolean {
+  private contradicts({ conditions }: BatchDependencies): boolean {
     return [...conditions].some(
       ([key, revision]) => (this.dependencies.conditions.get(key) ?? revision) !== revision,
     );
@@ -344,9 +349,12 @@ export class Turn {
 }
 
 /** Commands are added to a transaction up to this size. A larger command gets its own transaction. */
-const turnLimit = 1_024;
-/** Maximum number of records that a turn deletes after their rest. Keeps turns short after a mass release. */
-const maxSweptPerTurn = 64;
+const batchLimit = 1_024;
+/**
+ * Maximum number of records that a batch deletes after their rest. Keeps batches short after a mass
+ * release.
+ */
+const maxSweptPerBatch = 64;
 
 function nameOf({ kind, id }: Change): string {
   return `${kind} ${id}`;
