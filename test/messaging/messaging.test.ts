@@ -117,16 +117,16 @@ describe('requests and answers', () => {
     provider.serve(report, answer);
     provider.serve(echo, answer);
     await provider.flush();
-    const claimed = headers();
-    claimed.set('Skein-Author', encodeURIComponent('{"kind":"root","name":"root"}'));
+    const forged = headers();
+    forged.set('Skein-Author', encodeURIComponent('{"kind":"root","name":"root"}'));
     const byHand = await raw.request(echo.subject(), '{"text":""}', {
       timeout: 5_000,
-      headers: claimed,
+      headers: forged,
     });
-    claimed.set('Skein-Timeout-Ms', '5000');
+    forged.set('Skein-Timeout-Ms', '5000');
     const ofHost = await raw.request(report.subject('h1'), '{"host":"h1"}', {
       timeout: 5_000,
-      headers: claimed,
+      headers: forged,
     });
     expect([byHand.json(), ofHost.json()]).toEqual([{ text: 'nats nats' }, { text: 'host h1' }]);
   });
@@ -556,7 +556,7 @@ describe('connection', () => {
     provider.onStatus(() => (closed = true));
     // The subject is unsubscribed immediately. The connection stays open until the last answer is sent.
     const refused = async () => (await faultOf(client.request(echo, { text: 'x' }))).code;
-    for (let turn = 0; turn < 20; turn += 1) expect(await refused()).toBe('unavailable');
+    for (let round = 0; round < 20; round += 1) expect(await refused()).toBe('unavailable');
     expect(closed).toBe(false);
     release();
     expect(await asked).toEqual({ text: 'last' });

@@ -12,10 +12,10 @@ import { silentLogger } from '@skein/messaging';
 import { admissionsSchema, secondCopies } from '@skein/share';
 import { readState } from '../../libs/host/agent/src/saved/saved-format';
 import { PluginStateFile } from '../../libs/host/runtimes/src/docker/plugin-state-file';
-import { KnownReplicas } from '../../libs/host/runtimes/src/known-replicas';
+import { KnownReplicas } from '../../libs/host/runtimes/src/containers/starts/known-replicas';
 import { ContainerStandings } from '../../libs/host/runtimes/src/projects/container-standings';
-import { RefusedStarts } from '../../libs/host/runtimes/src/refused-starts';
-import { UsedNetworks } from '../../libs/host/runtimes/src/used-networks';
+import { RefusedStarts } from '../../libs/host/runtimes/src/containers/starts/refused-starts';
+import { UsedNetworks } from '../../libs/host/runtimes/src/containers/networks/used-networks';
 import { settled } from '../../libs/registry/test/records';
 import { World } from '../../libs/registry/test/world';
 import type { Json } from '../compatibility/running-build';
@@ -166,8 +166,8 @@ describe.each(recordedFiles)('%s', (file) => {
       const name = `${runtime}-job`;
       const moved: Json = { id: 'moved', networkId, host: 'h3', name, aliases: [] };
       const agent = agentWith('h2', { hosts: [], networks: [], endpoints: [moved] });
-      const replicasFile = { read: () => undefined };
-      const refused = new RefusedStarts({ ...agent, file: note, replicasFile });
+      const noteFile = (kind: string) => (kind === 'refusals' ? note : { read: () => undefined });
+      const refused = new RefusedStarts({ ...agent, noteFile });
       expect(refused.obstacleOf(containerId, name, true)).toBe('it was started on h3 meanwhile');
     });
 

@@ -83,7 +83,7 @@ function joinTokens({ bootId, hosts, joinSecrets }: LocalLayout) {
     const secret = joinSecrets[host] ?? '';
     return {
       host,
-      standing: { id, digest: digestOf(secret), host, declares: true },
+      configured: { id, digest: digestOf(secret), host, declares: true },
       text: `skein-join-${id}-${secret}`,
     };
   });
@@ -95,7 +95,7 @@ function joiningEnv({ layout, dataDir }: ProcessListOptions): Record<string, str
   return {
     SKEIN_HOST_SIGNING_KEY: hostSigningKeyFile(dataDir),
     SKEIN_NATS_ACCOUNT: hostSigningOf(authority, 0).account,
-    SKEIN_JOIN_TOKENS: JSON.stringify(joinTokens(layout).map(({ standing }) => standing)),
+    SKEIN_JOIN_TOKENS: JSON.stringify(joinTokens(layout).map(({ configured }) => configured)),
     ...(credentialTtlMs === undefined ? {} : { SKEIN_CREDENTIAL_TTL_MS: String(credentialTtlMs) }),
   };
 }
@@ -150,15 +150,15 @@ function singleSpecs(
 ): readonly ProcessSpec[] {
   const [manager = ''] = layout.managers;
   const [host] = layout.hosts;
-  const parts = {
+  const members = {
     consensus: managerProcess(manager),
     ipam: 'ipam',
     registry: 'registry',
     gateway: 'gateway',
     'host-agent': `agent-${host?.id}`,
   };
-  const names = Object.values(parts);
-  const environments = Object.entries(parts).map(([app, name]) => [
+  const names = Object.values(members);
+  const environments = Object.entries(members).map(([app, name]) => [
     app,
     each.find((spec) => spec.name === name)?.env,
   ]);

@@ -13,14 +13,14 @@ export class ProblemWatch {
 
   collect(): void {
     const all = this.parts.flatMap((part) => part.problems?.() ?? []);
-    this.problems = inTurns(all.flatMap((problem) => (isFault(problem) ? [] : problem)))
+    this.problems = interleaved(all.flatMap((problem) => (isFault(problem) ? [] : problem)))
       .slice(0, maxReportedProblems)
       .map((problem) => ({ ...problem, detail: problem.detail.slice(0, maxReportedLength) }));
   }
 }
 
 /** Sorts the problems so that no noisy container, and no one code, takes the room of the others. */
-export function inTurns(problems: readonly ReportedProblem[]): ReportedProblem[] {
+export function interleaved(problems: readonly ReportedProblem[]): ReportedProblem[] {
   const byCertainty = (a: ReportedProblem, b: ReportedProblem): number =>
     Number(a.isTentative ?? false) - Number(b.isTentative ?? false);
   const alternating = (groups: readonly ReportedProblem[][]): ReportedProblem[] =>

@@ -124,8 +124,9 @@ export class RaftLog {
   }
 
   /**
-   * Reads a part of a snapshot to send: the one in `resume` from its offset if it still exists, otherwise the newest
-   * from its start. Null if there is none. Rejects with `snapshot_damaged` if the disk has lost it.
+   * Reads a chunk of a snapshot to send: the one in `resume` from its offset if it still exists,
+   * otherwise the newest from its start. Null if there is none. Rejects with `snapshot_damaged` if
+   * the disk has lost it.
    */
   async readSnapshot(resume: ResumePoint | null, maxBytes: number): Promise<SnapshotPiece | null> {
     const read = await this.slice('readSnapshot', [resume, maxBytes]);
@@ -133,8 +134,8 @@ export class RaftLog {
   }
 
   /**
-   * Stores a received part if it is the next one and matches `crc`, if given. When it is durable, resolves to the
-   * next offset needed: `size` if the snapshot is complete, 0 to start over.
+   * Stores a received chunk if it is the next one and matches `crc`, if given. When it is durable,
+   * resolves to the next offset needed: `size` if the snapshot is complete, 0 to start over.
    */
   storeChunk(
     header: SnapshotHeader,
@@ -144,10 +145,10 @@ export class RaftLog {
     crc?: number,
   ): Promise<number> {
     const isWhole = crc === undefined || crc32(data) === crc;
-    // A refused part is passed on as an empty one, which only returns the next offset needed.
+    // A refused chunk is passed on as an empty one, which only returns the next offset needed.
     const own = new Uint8Array(isWhole ? data : []);
     const from = isWhole ? offset : size;
-    return this.inTurn(() =>
+    return this.inLane(() =>
       this.thread.ask('storeChunk', [header, from, size, own], [own.buffer]),
     );
   }
@@ -233,7 +234,7 @@ export class RaftLog {
     const number = await this.slice('beginSnapshot', [header]);
     try {
       for (;;) {
-        const isMore = await this.inTurn(async () => {
+        const isMore = await this.inLane(async () => {
           const data = next(chunkBytes);
           if (data !== null && data.length > 0) await this.addChunk(number, data);
           return data !== null;
@@ -263,10 +264,10 @@ export class RaftLog {
     let at = 0;
     let crc = 0;
     while (at < size) {
-      const part = await this.slice('readPart', [number, at, crc]);
-      push(part.data);
-      at += part.data.length;
-      crc = part.crc;
+      const chunk = await this.slice('readChunk', [number, at, crc]);
+      push(chunk.data);
+      at += chunk.data.length;
+      crc = chunk.crc;
     }
     return crc;
   }
@@ -292,10 +293,10 @@ export class RaftLog {
   }
 
   private slice<V extends LogVerb>(verb: V, args: LogArguments<V>): Promise<LogAnswer<V>> {
-    return this.inTurn(() => this.thread.ask(verb, args));
+    return this.inLane(() => this.thread.ask(verb, args));
   }
 
-  private async inTurn<T>(act: () => Promise<T>): Promise<T> {
+  private async inLane<T>(act: () => Promise<T>): Promise<T> {
     const stopped = () => new RaftLogError('closed', 'The log is closed');
     return this.lanes.slice(async () => {
       try {

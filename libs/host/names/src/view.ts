@@ -86,14 +86,14 @@ export function isPublicQuestion(
 export function lookUp(
   question: { readonly name: string; readonly type: string },
   view: View,
-  turn: number,
+  rotation: number,
 ): ViewAnswer {
   const { home, others, asker = '' } = view;
   const { type } = question;
   const name = question.name.toLowerCase().replace(/\.$/, '');
   if (name.endsWith(`.${searchDomain}`)) {
     const bare = { name: name.slice(0, -searchDomain.length - 1), type };
-    const answer = lookUp(bare, { ...view, forwards: false }, turn);
+    const answer = lookUp(bare, { ...view, forwards: false }, rotation);
     if (answer.code === 'alias' || answer.code === 'unserved') return answer;
     // No other server knows a name of this domain.
     return answer.code === 'found'
@@ -105,12 +105,12 @@ export function lookUp(
   const answer = lookUpInZones(
     { name: ownFullName(name, zones, client) ?? name, type },
     view,
-    turn,
+    rotation,
   );
   const isUnknown = ['forward', 'nameUnknown', 'refused'].includes(answer.code);
   const full = isUnknown ? onlyFullName(name, zones, client) : undefined;
   if (full === undefined) return answer;
-  const ofUser = lookUpInZones({ name: full, type }, view, turn);
+  const ofUser = lookUpInZones({ name: full, type }, view, rotation);
   const vacant = ofUser.code === 'found' ? ofUser : undefined;
   return { code: 'unserved', name, onBridge: name, vacant };
 }
@@ -118,16 +118,16 @@ export function lookUp(
 function lookUpInZones(
   question: { readonly name: string; readonly type: string },
   view: View,
-  turn: number,
+  rotation: number,
 ): ViewAnswer {
   const { home, forwards } = view;
   const { name } = question;
   let isOurs = false;
   let mayBeOurs = false;
   let idle: Found | undefined;
-  const { zones, isClaimed, isOwn, onBridge } = meaningOf(name, view);
+  const { zones, hasOwner, isOwn, onBridge } = meaningOf(name, view);
   for (const zone of zones) {
-    const answer = zone.answer(question, { ...askingIn(zone, view), turn });
+    const answer = zone.answer(question, { ...askingIn(zone, view), rotation });
     if (answer.code === 'found') {
       if (answer.idle === undefined) return answer;
       if (idle?.idle !== 'unready' && answer.idle !== idle?.idle) idle = answer;
@@ -136,12 +136,12 @@ function lookUpInZones(
     if (answer.code === 'nameUnknown') isOurs = true;
     if (answer.code === 'absent') mayBeOurs = true;
   }
-  if (idle !== undefined && !(isClaimed && idle.idle === 'vacant')) return idle;
+  if (idle !== undefined && !(hasOwner && idle.idle === 'vacant')) return idle;
   for (const zone of home === null || isOwn || idle ? [] : zones) {
-    const answer = recordAnswer(zone, question, turn);
+    const answer = recordAnswer(zone, question, rotation);
     if (answer !== undefined) return answer;
   }
-  if (isClaimed) return { code: 'unserved', name, onBridge, vacant: idle };
+  if (hasOwner) return { code: 'unserved', name, onBridge, vacant: idle };
   if (isOurs) return { code: 'nameUnknown' };
   if (forwards) return { code: 'forward' };
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };
@@ -155,7 +155,7 @@ interface Meaning {
   /** Those in which the client can have meant the name. */
   readonly zones: readonly Zone[];
   /** A container of one of the client's zones has the name, running or not. */
-  readonly isClaimed: boolean;
+  readonly hasOwner: boolean;
   /** One of the client's own project has it. */
   readonly isOwn: boolean;
   readonly onBridge: string;
@@ -164,21 +164,21 @@ interface Meaning {
 function meaningOf(name: string, view: View): Meaning {
   const { home, others, asker = '', bridges } = view;
   const all = home === null ? others : [home, ...others];
-  const claims = all.map((zone) => zone.claimsOf(name, askingIn(zone, view)));
-  const isClaimed = claims.some(({ length }) => length > 0);
+  const owners = all.map((zone) => zone.ownersOf(name, askingIn(zone, view)));
+  const hasOwner = owners.some(({ length }) => length > 0);
   const bridge = bridges && Object.hasOwn(bridges.ownNames, name) && bridges.ownNames[name];
   const meaning = {
     zones: all,
-    isClaimed,
+    hasOwner,
     isOwn: false,
     onBridge: bridge ? `${name}.${bridge}` : name,
   };
-  if (!isClaimed) return meaning;
+  if (!hasOwner) return meaning;
   const own = all.flatMap((zone) => zone.endpointsIn(asker))[0]?.project;
-  const ofOwn = all.filter((_, at) => own && claims[at]?.some(({ project }) => project === own));
+  const ofOwn = all.filter((_, at) => own && owners[at]?.some(({ project }) => project === own));
   if (ofOwn.length > 0 || bridge) return { ...meaning, zones: ofOwn, isOwn: true };
   // For other clients, the first project that has a service of this name keeps it.
-  const projects = claims.map((ofZone) =>
+  const projects = owners.map((ofZone) =>
     ofZone.flatMap(({ project, service }) => (service === name ? (project ?? []) : [])),
   );
   const [first = ''] = projects.flat();

@@ -20,8 +20,8 @@ import {
   type Address,
 } from '@skein/ip';
 import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
-import { claimedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
-import { nameWithProject, StoppedNames, type Claim } from './stopped-names';
+import { ownedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
+import { nameWithProject, StoppedNames, type NameOwner } from './stopped-names';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -77,7 +77,7 @@ export interface LocalNames {
 
 export interface Asking {
   /** Increases with each query, so that the records of a service rotate. */
-  readonly turn?: number;
+  readonly rotation?: number;
   /** Clients outside the network must use names with the network, such as `db.web`. */
   readonly isOutside?: boolean;
   /** The sandbox of the client, if it is a container of this host. */
@@ -166,7 +166,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     question: { readonly name: string; readonly type: string },
     asking: Asking = {},
   ): ZoneAnswer {
-    const { turn = 0, local } = asking;
+    const { rotation = 0, local } = asking;
     const name = question.name.toLowerCase().replace(/\.$/, '');
     const readings = this.readingsOf(name, asking);
     let addresses: Resolved | undefined;
@@ -184,17 +184,21 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
       own.every((each) => each.data !== data),
     );
     const { idle } = addresses;
-    return { code: 'found', records: [...own, ...rotated(others, turn)], ...(idle && { idle }) };
+    return {
+      code: 'found',
+      records: [...own, ...rotated(others, rotation)],
+      ...(idle && { idle }),
+    };
   }
 
   /** Returns the containers that have the name, also if it does not lead to them now. */
-  claimsOf(name: string, asking: Asking): Claim[] {
+  ownersOf(name: string, asking: Asking): NameOwner[] {
     const { names, services, ofProjects, ofDownHosts, unserved } = this.#index;
     return this.readingsOf(name, asking).flatMap((reading) => {
       const short = reading.startsWith(tasksPrefix) ? reading.slice(tasksPrefix.length) : reading;
       const indexes = [names, services, ofProjects, ofDownHosts, unserved];
       const endpoints = indexes.flatMap((index) => index.get(short) ?? []);
-      return [...endpoints.map(claimedNamesOf), ...this.stopped.claimsOf(short)];
+      return [...endpoints.map(ownedNamesOf), ...this.stopped.ownersOf(short)];
     });
   }
 
@@ -230,20 +234,20 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
   }
 
   /** Returns the service of a project that the name means to a client, or else the name. */
-  #meant(name: string, ownProject: string | undefined): Claim & { service: string } {
+  #meant(name: string, ownProject: string | undefined): NameOwner & { service: string } {
     const { ofProjects, unserved } = this.#index;
     const full = ownProject === undefined ? [] : [`${name}.${ownProject}`];
     for (const wanted of name.includes('.') ? [...full, name] : full) {
       const [endpoint] = ofProjects.get(wanted) ?? unserved.get(wanted) ?? [];
-      const claims = endpoint ? [claimedNamesOf(endpoint)] : this.stopped.claimsOf(wanted);
-      const claim = claims.find((found) => nameWithProject(found).includes(wanted));
+      const owners = endpoint ? [ownedNamesOf(endpoint)] : this.stopped.ownersOf(wanted);
+      const owner = owners.find((found) => nameWithProject(found).includes(wanted));
       // Its container has got the project into its name, since another project had that name.
-      const isRenamed = wanted !== name && (claims.length > 0 || this.#allWith(wanted).length > 0);
-      if (claim === undefined && isRenamed) return { service: wanted };
-      if (claim?.service === undefined) continue;
+      const isRenamed = wanted !== name && (owners.length > 0 || this.#allWith(wanted).length > 0);
+      if (owner === undefined && isRenamed) return { service: wanted };
+      if (owner?.service === undefined) continue;
       // The alias `db` of Swarm's service `shop_db` has an address and options of its own.
-      const isAlias = this.#index.names.get(name)?.every((own) => own.project === claim.project);
-      return { project: claim.project, service: isAlias ? name : claim.service };
+      const isAlias = this.#index.names.get(name)?.every((own) => own.project === owner.project);
+      return { project: owner.project, service: isAlias ? name : owner.service };
     }
     return { service: name };
   }
@@ -416,9 +420,9 @@ function recordOf(of: Address): ZoneRecord {
   return { type: of.family === 4 ? 'A' : 'AAAA', data: formatAddress(of) };
 }
 
-function rotated(records: readonly ZoneRecord[], turn: number): readonly ZoneRecord[] {
+function rotated(records: readonly ZoneRecord[], rotation: number): readonly ZoneRecord[] {
   if (records.length < 2) return records;
-  const first = turn % records.length;
+  const first = rotation % records.length;
   return [...records.slice(first), ...records.slice(0, first)];
 }
 

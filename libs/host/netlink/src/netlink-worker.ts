@@ -3,7 +3,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { hostNetns, type Change, type KernelObject, type ReadRequest } from '@skein/kernel';
 import { ChangeRun, type Machine } from './change-run';
-import { refusedClaims } from './claims';
+import { failedPortChecks } from './port-checks';
 import { FastPath } from './fast-path/fast-path';
 import { Firewalls } from './firewalls';
 import { readForwarding } from './forwarding';
@@ -13,7 +13,7 @@ import { NamespaceFiles } from './namespace-files';
 import type { Answer, Call, Judged, WorkerSettings } from './netlink-kernel';
 import { endRefused, forgetOutbound, track, type AskJudge } from './open-connections';
 import { OpenNamespace, type Open } from './open-namespace';
-import { beginTurn } from './pause';
+import { beginTimeSlice } from './pause';
 import { readDevices } from './read-devices';
 import { readFlows } from './read-flows';
 import { Translations } from './translations';
@@ -50,7 +50,7 @@ async function read(
   { open, firewalls, translations, fastPath, wireguard }: Machine,
   request: ReadRequest,
 ): Promise<KernelObject[]> {
-  const { netns, tablePrefix, claims = [] } = request;
+  const { netns, tablePrefix, portChecks = [] } = request;
   using namespace = open(netns);
   if (namespace === undefined) {
     firewalls.forget(netns);
@@ -62,11 +62,11 @@ async function read(
     netns === hostNetns
       ? await readForwarding(namespace)
       : await readDevices(namespace, request, open, () => wireguard(netns));
-  const refused = await refusedClaims(namespace, claims);
+  const refused = await failedPortChecks(namespace, portChecks);
   return devices.concat(
     await firewalls.read(netns, namespace, tablePrefix),
     netns === hostNetns ? [] : fastPath.read(netns, namespace),
-    claims.filter((claim) => !refused.has(claim)),
+    portChecks.filter((portCheck) => !refused.has(portCheck)),
     await translations.read(netns),
   );
 }
@@ -121,7 +121,7 @@ async function answer(id: number, call: Call): Promise<unknown> {
 
 parentPort?.on('message', (message: { id: number; call: Call } | Judged) => {
   const { id } = message;
-  beginTurn();
+  beginTimeSlice();
   if ('verdicts' in message) return judging.get(id)?.(message.verdicts);
   answer(id, message.call).then(
     (result) => parentPort?.postMessage({ id, result: JSON.stringify(result) } satisfies Answer),

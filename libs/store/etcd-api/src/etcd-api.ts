@@ -46,7 +46,7 @@ import { KeyValues } from './key-values';
 import { LeaseHandlers } from './lease-handlers';
 import { Listener, type ListenOptions } from './listener';
 import type { EtcdApiPorts } from './ports';
-import { maxOpenRequests, takeInTurn } from './request-flow';
+import { maxOpenRequests, takeInOrder } from './request-flow';
 import { writes } from './requests';
 import { snapshot } from './snapshot';
 import { WatchStream } from './watch-stream';
@@ -199,7 +199,7 @@ export class EtcdApi {
     return (call) => {
       const stop = this.follow(call, 'operator', () => undefined);
       let last = Promise.resolve();
-      takeInTurn(call, (request: LeaseKeepAliveRequest) => {
+      takeInOrder(call, (request: LeaseKeepAliveRequest) => {
         last = this.renew(call, leases, request).catch((thrown: unknown) => {
           stop();
           call.emit('error', etcdErrorOf(thrown));
@@ -227,7 +227,7 @@ export class EtcdApi {
     call.pause();
     this.callers.demand('viewer', call.metadata).then(
       () => {
-        takeInTurn(call, (request: WatchRequest) => stream.receive(request));
+        takeInOrder(call, (request: WatchRequest) => stream.receive(request));
         call.resume();
       },
       (thrown: unknown) => {
@@ -244,9 +244,9 @@ export class EtcdApi {
     call.on('cancelled', () => gone.abort());
     const send = async (): Promise<void> => {
       await this.callers.demand('admin', call.metadata);
-      for await (const part of snapshot(this.ports.backup, this.headers, etcdVersion)) {
+      for await (const chunk of snapshot(this.ports.backup, this.headers, etcdVersion)) {
         gone.signal.throwIfAborted();
-        if (!call.write(part)) await once(call, 'drain', gone);
+        if (!call.write(chunk)) await once(call, 'drain', gone);
       }
       call.end();
     };

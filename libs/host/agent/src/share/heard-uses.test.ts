@@ -96,6 +96,15 @@ it.each<[string, ShareEndpoint[], number]>([
   expect(heard.all).toHaveLength(count);
 });
 
+it.each([
+  ['keeps a use while the store has an older one (P4)', 2, 'new'],
+  ['forgets a use if the store has a newer one', 5, 'next'],
+])('learns late of the grant that the sender knows, and %s', (_, version, id) => {
+  tell({ ownStamp: stamp(4, 'next') });
+  commit({ endpoints: [{ ...endpoint('next', 'h2', 2), use: stamp(version, 'next') }] });
+  expect(ids()).toEqual([id]);
+});
+
 it.each<[string, Partial<Entry>]>([
   [
     'the address of another host',
@@ -104,7 +113,7 @@ it.each<[string, Partial<Entry>]>([
   ['an address that nobody has', { address: '10.1.0.9', endpoint: endpoint('new', 'h2', 9) }],
   ['the id of another endpoint', { endpoint: { ...restarted, id: 'third' } }],
   ['the MAC of another host', { endpoint: { ...restarted, mac: ofThird.mac } }],
-])('ignores a claim to %s (P1)', (_, entry) => {
+])('ignores an entry with %s (P1)', (_, entry) => {
   expect(tell(entry).map(({ address }) => address)).not.toContain('10.1.0.3');
   expect(current.share.endpoints.filter(({ id }) => id !== 'old')).toEqual([ofThird]);
 });

@@ -15,7 +15,7 @@ import type { PlannedPeer, TunnelPlan } from '@skein/dataplane';
 import { fault, type Fault } from '@skein/problems';
 import type { Poster } from '../mailbox';
 import { FirstHandshakes } from './first-handshakes';
-import { HandshakeTurns } from './handshake-turns';
+import { HandshakeOrder } from './handshake-order';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
 import { PathFinder } from './path-finder';
@@ -39,14 +39,17 @@ export interface TunnelOptions extends OwnKeysOptions {
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
 }
 
-/** Between readings of the handshakes. While one is awaited, the pause is a part of the time since the last change. */
-const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 } as const;
+/**
+ * Between readings of the handshakes. While one is awaited, the pause is a fraction of the time
+ * since the last change.
+ */
+const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, fraction: 1 / 4 } as const;
 
 export class Tunnel {
   readonly paths: PathFinder;
   readonly #keys: OwnKeys;
   readonly #first: FirstHandshakes;
-  readonly #turns: HandshakeTurns;
+  readonly #handshakeOrder: HandshakeOrder;
   /** Undefined before the first share. */
   #peers: readonly TunnelPeer[] | undefined;
   #overruled: readonly ShareNetwork[] = [];
@@ -66,7 +69,7 @@ export class Tunnel {
   constructor(private readonly options: TunnelOptions) {
     this.#keys = new OwnKeys(options, () => this.#programNewPlan());
     this.#first = new FirstHandshakes(options.hostId, options.time);
-    this.#turns = new HandshakeTurns(options.hostId, options.time);
+    this.#handshakeOrder = new HandshakeOrder(options.hostId, options.time);
     this.#waiters = new Waiters(options.time);
     this.#plan = options.storage.plan;
     this.paths = new PathFinder(this.#plan);
@@ -187,7 +190,11 @@ export class Tunnel {
     const facts = { self, port, mtu: underlay.tunnelMtu, keys, peers, found };
     this.paths.observe(facts.keys, peers, facts.found, time.monotonicMs());
     const planned = planTunnel({ ...facts, paths: this.paths, previous });
-    const plan = this.#turns.apply(this.#first.withoutRestarting(planned), previous, this.#reached);
+    const plan = this.#handshakeOrder.apply(
+      this.#first.withoutRestarting(planned),
+      previous,
+      this.#reached,
+    );
     if (JSON.stringify(plan) === JSON.stringify(previous)) return false;
     this.#plan = plan;
     return true;
@@ -217,9 +224,9 @@ export class Tunnel {
     this.#cancelReading?.();
     if (plan === undefined || this.#isStopped) return;
     const isSettled = plan.peers.every((peer) => this.#hasSettled(plan, peer));
-    const { least, betweenSites, part } = readEveryMs;
+    const { least, betweenSites, fraction } = readEveryMs;
     const most = plan.peers.some(({ isIndirect }) => isIndirect) ? betweenSites : readEveryMs.most;
-    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);
+    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * fraction);
     const read = async (): Promise<void> => {
       await this.#read();
       this.#noteHandshakes();

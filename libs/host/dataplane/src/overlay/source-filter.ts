@@ -15,15 +15,15 @@ import { chainsIn, type Chains } from '../tables';
 const table = 'netdev skein-sources';
 const counter = 'sk-spoofed';
 
-export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
-  if (part.type === 'local') {
-    const { id, mac } = part.endpoint;
-    const ranges = outsideRangesOf(part.network, part.endpoint, anycast);
-    const rules = portRules(mac, sourcesOf(part.endpoint), ranges);
-    return [{ ...chainOf(part.netns, vethName(id), rules), endpointId: id }];
+export const sourceFilter: Feature = (item, { self, hasProbes, anycast }) => {
+  if (item.type === 'local') {
+    const { id, mac } = item.endpoint;
+    const ranges = outsideRangesOf(item.network, item.endpoint, anycast);
+    const rules = portRules(mac, sourcesOf(item.endpoint), ranges);
+    return [{ ...chainOf(item.netns, vethName(id), rules), endpointId: id }];
   }
-  if (part.type !== 'network') return [];
-  const { netns, network } = part;
+  if (item.type !== 'network') return [];
+  const { netns, network } = item;
   const own = { netns, purpose: 'filter', table };
   const probe = probeOf(self);
   return [
@@ -58,8 +58,8 @@ const clearRules = [
 function sharedRules(network: OverlayNetwork): Chains {
   return {
     'sk-spoofed': [
-      // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests claim no address, so they
-      // are not counted.
+      // ARP probes (RFC 5227), as Docker 28 sends them, and DHCP requests have no source address,
+      // so they are not counted.
       'arp saddr ip 0.0.0.0 drop',
       'ip saddr 0.0.0.0 drop',
       `counter name ${counter} drop`,

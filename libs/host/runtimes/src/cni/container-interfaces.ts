@@ -3,6 +3,7 @@
 
 import {
   noLimit,
+  UsedIdError,
   type AttachRequest,
   type CommittedEndpoint,
   type KnownContainer,
@@ -226,7 +227,8 @@ export class ContainerInterfaces {
         ? ask({ endpointId: ids.unnamed })
         : ask({ endpointId: ids.named, ...usableNames(withoutService) }).catch(
             (thrown: unknown) => {
-              if (SkeinError.from(thrown).code !== 'endpoint_name_taken') throw thrown;
+              const isNameTaken = SkeinError.from(thrown).code === 'endpoint_name_taken';
+              if (!isNameTaken && !(thrown instanceof UsedIdError)) throw thrown;
               return ask({ endpointId: ids.unnamed });
             },
           ));
