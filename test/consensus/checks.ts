@@ -123,8 +123,8 @@ export function checkOrder(operations: readonly Recorded[], replay: Replay, end:
     const output = outputOf(input.kind, reply);
     return [{ call: operation.call, return: Math.min(operation.end, end), input, output }];
   });
-  const { result, part } = checkLinearizable(registers, history, ({ key }) => key, 20_000_000);
-  return result === 'linearizable' ? [] : [`${result}: key ${part}`];
+  const { result, partition } = checkLinearizable(registers, history, ({ key }) => key, 20_000_000);
+  return result === 'linearizable' ? [] : [`${result}: key ${partition}`];
 }
 
 function useOf(asked: Asked): RegisterUse | undefined {

@@ -34,10 +34,10 @@ export async function atTerminal(
     '/dev/null',
   ]);
   let shown = '';
-  terminal.stdout.on('data', (part: Buffer) => {
-    shown += String(part);
+  terminal.stdout.on('data', (chunk: Buffer) => {
+    shown += String(chunk);
     for (const [question, answer] of Object.entries(answers))
-      if (String(part).includes(question)) terminal.stdin.write(`${answer}\r`);
+      if (String(chunk).includes(question)) terminal.stdin.write(`${answer}\r`);
   });
   const [code] = await once(terminal, 'close');
   // A spinner clears its line.

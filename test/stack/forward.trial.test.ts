@@ -124,8 +124,8 @@ it('carries both directions whole and in order, also while the gateway restarts'
   socket.end(data);
   const received = createHash('sha256');
   let restart: Promise<unknown> | undefined;
-  for await (const part of socket) {
-    received.update(part as Buffer);
+  for await (const chunk of socket) {
+    received.update(chunk as Buffer);
     const { control } = stack.cluster;
     restart ??= control
       .call('stop', { process: 'gateway' })
@@ -156,15 +156,15 @@ async function startProxy(refusalFor: (path: string) => Refusal | undefined): Pr
 /** Sends data to an echo, and calls `midway` when half of it has returned. */
 async function expectEcho(socket: Socket, midway = (): unknown => undefined): Promise<void> {
   const data = randomBytes(8 << 20);
-  const parts: Buffer[] = [];
+  const chunks: Buffer[] = [];
   socket.write(data.subarray(0, 6 << 20));
-  for await (const part of socket) {
-    parts.push(part as Buffer);
+  for await (const chunk of socket) {
+    chunks.push(chunk as Buffer);
     if (socket.bytesRead < data.length / 2 || socket.writableEnded) continue;
     midway();
     socket.end(data.subarray(6 << 20));
   }
-  expect(Buffer.concat(parts).equals(data)).toBe(true);
+  expect(Buffer.concat(chunks).equals(data)).toBe(true);
 }
 
 it.each<Refusal>([

@@ -127,7 +127,7 @@ describe('a cluster in one process', () => {
     expect(next).not.toBe(address);
   });
 
-  it('stops its parts one after the other', async () => {
+  it('stops its services one after the other', async () => {
     await stack.cluster.control.call('stop', { process: singleProcess });
     const lines = readFileSync(log, 'utf8').trim().split('\n');
     expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ service: 'single', msg: 'stopped' });

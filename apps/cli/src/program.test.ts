@@ -34,7 +34,7 @@ describe('completion', () => {
     expect(script).toMatch(
       /^ {4}"verify"\) words="all consensus system encryption gateway policy/m,
     );
-    expect(script).not.toContain('simulate-part');
+    expect(script).not.toContain('simulate-shard');
   });
 
   it('supports each shell', () => {

@@ -1,5 +1,6 @@
-// Backups that clients fetch from this replica in parts. Each is a snapshot of the applied state, read while the store keeps running.
-// The latest part can be requested again. A backup without a request for `backupTtlMs` is dropped when the next request arrives.
+// Backups that clients fetch from this replica in chunks. Each is a snapshot of the applied state,
+// read while the store keeps running. The latest chunk can be requested again. A backup without a
+// request for `backupTtlMs` is dropped when the next request arrives.
 
 import { createHash, randomUUID, type Hash } from 'node:crypto';
 import { Inject, Injectable } from '@nestjs/common';
@@ -25,7 +26,7 @@ interface Backup {
   readonly header: BackupHeader;
   readonly source: SnapshotSource;
   readonly hash: Hash;
-  /** The next part, read in advance, so that the last part can be marked as such. */
+  /** The next chunk, read in advance, so that the last chunk can be marked as such. */
   ahead: Uint8Array | null;
   last: { offset: number; reply: BackupReply } | undefined;
   offset: number;
@@ -115,7 +116,10 @@ export class Backups {
     };
   }
 
-  /** A backup that was read to its end is kept only to repeat its last part, so it can be dropped for a new one. */
+  /**
+   * A backup that was read to its end is kept only to repeat its last chunk, so it can be dropped
+   * for a new one.
+   */
   private makeRoom(): void {
     for (const [id, { ahead }] of this.backups) {
       if (this.backups.size < maxBackups) return;

@@ -49,7 +49,7 @@ describe('frames between replicas', () => {
     expect(message).toEqual(append(4));
   });
 
-  it('deliver their valid messages and report the invalid parts', () => {
+  it('deliver their valid messages and report the invalid items', () => {
     const [frame = new Uint8Array()] = encode([heartbeat(1), heartbeat(2)]);
     const faults: string[] = [];
     expect(decode(frame.subarray(0, frame.length - 1), faults)).toEqual([heartbeat(1)]);
@@ -63,8 +63,8 @@ describe('frames between replicas', () => {
   it('contain notices beside messages, and a head with the sender', () => {
     const notice = { kind: 'removed', from: 'r1', index: 9 } as const;
     const origin = { kind: 'origin', from: 'r1', origin: 'fresh', asks: true } as const;
-    const parts = [encodeRaftMessage(heartbeat(1)), encodeNotice(notice), encodeNotice(origin)];
-    const [frame = new Uint8Array()] = framesOf(head, parts);
+    const items = [encodeRaftMessage(heartbeat(1)), encodeNotice(notice), encodeNotice(origin)];
+    const [frame = new Uint8Array()] = framesOf(head, items);
     const messages = [heartbeat(1)];
     const notices = [notice, origin];
     expect(decodeFrame(frame, () => undefined)).toEqual({ head, messages, notices });

@@ -45,25 +45,25 @@ export function framesOf(head: FrameHead, messages: readonly Uint8Array[]): Uint
   const name = encoder.encode(head.from);
   const headBytes = fixedHeadBytes + name.length;
   const frames: Uint8Array[] = [];
-  let parts: Uint8Array[] = [];
+  let items: Uint8Array[] = [];
   let size = headBytes;
   for (const message of messages) {
     const needed = lengthBytes + message.length;
-    if (parts.length > 0 && size + needed > maxFrameBytes) {
-      frames.push(joined(head, name, parts, size));
-      [parts, size] = [[], headBytes];
+    if (items.length > 0 && size + needed > maxFrameBytes) {
+      frames.push(joined(head, name, items, size));
+      [items, size] = [[], headBytes];
     }
-    parts.push(message);
+    items.push(message);
     size += needed;
   }
-  if (parts.length > 0 || frames.length === 0) frames.push(joined(head, name, parts, size));
+  if (items.length > 0 || frames.length === 0) frames.push(joined(head, name, items, size));
   return frames;
 }
 
 function joined(
   { epoch, protocolMax }: FrameHead,
   name: Uint8Array,
-  parts: readonly Uint8Array[],
+  items: readonly Uint8Array[],
   size: number,
 ): Uint8Array {
   const frame = new Uint8Array(size);
@@ -74,10 +74,10 @@ function joined(
   frame[7] = name.length;
   frame.set(name, fixedHeadBytes);
   let at = fixedHeadBytes + name.length;
-  for (const part of parts) {
-    view.setUint32(at, part.length);
-    frame.set(part, at + lengthBytes);
-    at += lengthBytes + part.length;
+  for (const item of items) {
+    view.setUint32(at, item.length);
+    frame.set(item, at + lengthBytes);
+    at += lengthBytes + item.length;
   }
   return frame;
 }
@@ -116,15 +116,15 @@ export function decodeFrame(
       break;
     }
     at += lengthBytes;
-    const part = bytes.subarray(at, at + length);
+    const item = bytes.subarray(at, at + length);
     at += length;
-    if (part[0] === noticeMark) {
-      const notice = decodeNotice(part.subarray(1));
+    if (item[0] === noticeMark) {
+      const notice = decodeNotice(item.subarray(1));
       if (notice === null) onMalformed('notice');
       else notices.push(notice);
       continue;
     }
-    const decoded = decodeRaftMessage(part);
+    const decoded = decodeRaftMessage(item);
     if ('message' in decoded) messages.push(decoded.message);
     else onMalformed(decoded.error);
   }

@@ -70,26 +70,26 @@ export class Peers {
       });
   }
 
-  private enqueue(to: NodeId, part: RaftMessage | Uint8Array): void {
+  private enqueue(to: NodeId, item: RaftMessage | Uint8Array): void {
     if (this.outgoing.size === 0) queueMicrotask(() => this.flush());
-    append(this.outgoing, to, part);
+    append(this.outgoing, to, item);
   }
 
   private flush(): void {
     // Peers often get the same message object, which is encoded only once.
     const encoded = new Map<RaftMessage, Uint8Array>();
     for (const [to, waiting] of this.outgoing) {
-      const parts = waiting.map((part) =>
-        part instanceof Uint8Array ? part : encoded.getOrInsertComputed(part, encodeRaftMessage),
+      const items = waiting.map((item) =>
+        item instanceof Uint8Array ? item : encoded.getOrInsertComputed(item, encodeRaftMessage),
       );
-      this.publish(to, parts);
+      this.publish(to, items);
     }
     this.outgoing.clear();
   }
 
-  private publish(to: NodeId, parts: readonly Uint8Array[]): void {
+  private publish(to: NodeId, items: readonly Uint8Array[]): void {
     const { messenger, replicaId, protocolMax } = this.options;
-    for (const frame of framesOf({ epoch: this.epoch, protocolMax, from: replicaId }, parts)) {
+    for (const frame of framesOf({ epoch: this.epoch, protocolMax, from: replicaId }, items)) {
       messenger.publishBytes(this.subject(to), frame);
     }
   }

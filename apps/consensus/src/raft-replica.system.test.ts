@@ -170,7 +170,7 @@ describe('replica', () => {
     const { replica, config } = await started({});
     await eventually(() => replica.core.isLeading);
     const [one, other] = [1, 2].map(
-      (randomPart) => new Recovery(replica, config, logger, () => randomPart),
+      (randomBits) => new Recovery(replica, config, logger, () => randomBits),
     );
     const previews = await Promise.all(
       [one, other].map((each) => each!.recover({ action: 'preview' })),

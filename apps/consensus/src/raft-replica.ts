@@ -107,11 +107,11 @@ export class RaftReplica {
 
   /** Throws `locked` until the log is open. */
   get core(): ReplicaCore {
-    return this.parts.core;
+    return this.components.core;
   }
 
   get log(): RaftLog {
-    return this.parts.log;
+    return this.components.log;
   }
 
   get store(): Store {
@@ -128,7 +128,7 @@ export class RaftReplica {
   }
 
   get diskLatencyMs(): number {
-    return this.parts.edge.latencyMs();
+    return this.components.edge.latencyMs();
   }
 
   start(listener: ReplicaListener): void {
@@ -164,7 +164,7 @@ export class RaftReplica {
 
   private async rotateKeyAlone(newKey: string | null): Promise<void> {
     const { encryption } = this.options.config;
-    const { log } = this.parts;
+    const { log } = this.components;
     if (encryption === 'off') throw new SkeinError('not_encrypted', 'Log is not encrypted');
     if (newKey === null) {
       await log.rotateDataKey();
@@ -182,7 +182,7 @@ export class RaftReplica {
     if (this.bootstrap !== undefined) {
       throw new SkeinError('unavailable', 'Replica is empty and waits for the other voters');
     }
-    await this.parts.log.setEpoch(epoch);
+    await this.components.log.setEpoch(epoch);
     this.peers.epoch = epoch;
     this.fencedBy = 0;
   }
@@ -199,7 +199,7 @@ export class RaftReplica {
     await this.opened?.log.close();
   }
 
-  private get parts(): NonNullable<RaftReplica['opened']> {
+  private get components(): NonNullable<RaftReplica['opened']> {
     if (this.opened === undefined) {
       const facts = { replicaId: this.options.config.replicaId };
       throw new SkeinError('locked', 'Replica is locked: its log is encrypted', { facts });
@@ -325,7 +325,7 @@ export class RaftReplica {
 
   /** Restarts the core as a replica that has lost its vote. This is durable before the replica sends its first Raft message. */
   private async startLost(restored: RestoredState): Promise<void> {
-    const { core: empty, log, edge } = this.parts;
+    const { core: empty, log, edge } = this.components;
     this.lost = directoryLost;
     this.options.logger.error(this.lost, directoryLost.reason);
     await edge.keep(restored.hardState);
@@ -340,7 +340,7 @@ export class RaftReplica {
   }
 
   private tick(nowMs: number, lateMs: number): void {
-    const { core, log } = this.parts;
+    const { core, log } = this.components;
     if (this.fencedBy === 0) core.tick(log.outstandingMs(nowMs), lateMs);
     const { tickMs } = timingOf(this.options.config);
     const { role, configuration } = core.status();
@@ -351,7 +351,7 @@ export class RaftReplica {
 
   private checkLog(nowMs: number): void {
     if (nowMs < this.sizeAt) return;
-    const { core, log } = this.parts;
+    const { core, log } = this.components;
     this.sizeAt = nowMs + sizeEveryMs;
     this.stuckRecovery.check(core.status());
     log.size().then(
@@ -362,7 +362,7 @@ export class RaftReplica {
 
   /** An empty replica joins the new epoch. A replica with entries of the old epoch must not bring them into the new one. */
   private newerEpoch(from: string, epoch: number): boolean {
-    const { core, log } = this.parts;
+    const { core, log } = this.components;
     const { logger } = this.options;
     const { lastIndex, configuration } = core.status();
     const isEmptyReplica = lastIndex === 0 && configuration.incoming.length === 0;

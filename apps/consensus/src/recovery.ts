@@ -29,7 +29,7 @@ const leaderWithinMs = 3_000;
 @Injectable()
 export class Recovery {
   /** Random part of the next epoch. Kept until it is used, so that the confirmation creates the epoch of the preview. */
-  private randomPart: number;
+  private randomBits: number;
 
   constructor(
     @Inject(RaftReplica) private readonly replica: RaftReplica,
@@ -37,7 +37,7 @@ export class Recovery {
     @Inject(LOGGER) private readonly logger: ServiceLogger,
     private readonly draw: () => number = () => randomInt(epochRandomLimit),
   ) {
-    this.randomPart = draw();
+    this.randomBits = draw();
   }
 
   async recover({ action, token, force }: RecoverOrder): Promise<RecoverReply> {
@@ -66,7 +66,7 @@ export class Recovery {
       throw new SkeinError('unavailable', 'Replica rejected the new configuration', { facts });
     }
     const { nextEpoch: epoch, configuration: before } = preview;
-    this.randomPart = this.draw();
+    this.randomBits = this.draw();
     this.logger.error(
       { clusterId, replicaId, epoch, before },
       'an operator made this replica the only voter of a new epoch',
@@ -111,7 +111,7 @@ export class Recovery {
     const { term, lastIndex, lastTerm, commitIndex, appliedIndex, isRecovering } = status;
     const { clusterId, replicaId } = config;
     const { electionTicks, tickMs, restMs } = timingOf(config);
-    const next = nextEpoch(Math.max(epoch, replica.fencedBy), this.randomPart);
+    const next = nextEpoch(Math.max(epoch, replica.fencedBy), this.randomBits);
     const facts = [next, term, lastIndex, lastTerm, configuration.index];
     return {
       replicaId,

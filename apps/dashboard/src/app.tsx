@@ -13,8 +13,8 @@ import { GatewayClient } from '@skein/gateway-client';
 import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
 import { SourceContext, useLive, type Source } from './gateway/live-context';
-import { Loading } from './parts/card';
-import { ErrorBoundary } from './parts/error-boundary';
+import { Loading } from './components/card';
+import { ErrorBoundary } from './components/error-boundary';
 import {
   AddressesIcon,
   FlowsIcon,
@@ -23,7 +23,7 @@ import {
   ServicesIcon,
   TimelineIcon,
   TopologyIcon,
-} from './parts/icons';
+} from './components/icons';
 import { SignIn } from './session/sign-in';
 import { forgetToken, keepToken, loadToken, tokenFault } from './session/token';
 

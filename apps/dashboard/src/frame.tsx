@@ -2,11 +2,11 @@
 
 import { useEffect, useRef, useState, type ComponentType, type ReactNode } from 'react';
 import { useLive } from './gateway/live-context';
-import { ConnectionMark, outageOf, OutageNotice } from './parts/connection';
-import { Mark, MoonIcon, SunIcon } from './parts/icons';
-import { ProblemList } from './parts/problem-list';
-import { SelectionContext } from './parts/selection';
-import { useTheme } from './parts/theme';
+import { ConnectionMark, outageOf, OutageNotice } from './components/connection';
+import { Mark, MoonIcon, SunIcon } from './components/icons';
+import { ProblemList } from './components/problem-list';
+import { SelectionContext } from './components/selection';
+import { useTheme } from './components/theme';
 
 export interface ViewEntry {
   readonly path: string;

@@ -3,7 +3,7 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './app';
-import { applyTheme } from './parts/theme';
+import { applyTheme } from './components/theme';
 import './style/theme.css';
 import './style/base.css';
 import './style/frame.css';

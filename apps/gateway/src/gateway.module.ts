@@ -40,7 +40,7 @@ import { TokenCache } from './access/token-cache';
 import { ZodPipe } from './routes/zod.pipe';
 import { MetricsTargets } from './metrics-targets';
 
-export interface GatewayParts extends OpenedStore {
+export interface GatewayDependencies extends OpenedStore {
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
   readonly meter: PrometheusMeter;
@@ -93,8 +93,8 @@ export class GatewayModule implements OnModuleInit, OnModuleDestroy {
     @Inject(METER) private readonly meter: Meter,
   ) {}
 
-  static of(config: GatewayConfig, parts: GatewayParts): DynamicModule {
-    const { messenger, requests, store, isExternal, logger, meter } = parts;
+  static of(config: GatewayConfig, dependencies: GatewayDependencies): DynamicModule {
+    const { messenger, requests, store, isExternal, logger, meter } = dependencies;
     if (isExternal) measureEtcd(meter, () => requests.request(clusterStatusContract, {}));
     return {
       module: GatewayModule,

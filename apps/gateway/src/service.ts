@@ -14,7 +14,11 @@ export const gateway = service({
   configSchema: gatewayConfigSchema,
   instanceId: (config) => config.replicaId,
   meter: () => meter,
-  module: async (config, parts) =>
-    GatewayModule.of(config, { ...parts, ...(await openStore(parts)), meter: await meter }),
+  module: async (config, dependencies) =>
+    GatewayModule.of(config, {
+      ...dependencies,
+      ...(await openStore(dependencies)),
+      meter: await meter,
+    }),
   start: (module, logger, config) => startHttp(module, config, logger),
 });

@@ -26,5 +26,5 @@ export const hostAgent = service({
   },
   identify,
   isWell: ({ underlay }) => underlay.faults.length === 0,
-  module: (_config, _parts, { host }) => HostAgentModule.of(host),
+  module: (_config, _dependencies, { host }) => HostAgentModule.of(host),
 });

@@ -9,5 +9,5 @@ export const ipam = service({
   description: 'Subnets and addresses of networks.',
   configSchema: ipamConfigSchema,
   instanceId: (config) => config.replicaId,
-  module: (_config, parts) => withStore(IpamModule, parts),
+  module: (_config, dependencies) => withStore(IpamModule, dependencies),
 });

@@ -21,7 +21,7 @@ import {
   networkCommands,
   ProblemList,
   startDomain,
-  type DomainParts,
+  type DomainOptions,
   type Fence,
   type HostSigner,
   type IdGenerator,
@@ -33,7 +33,7 @@ import { hostSignerOf } from './joining/host-signer';
 import type { RegistryConfig } from './registry.config';
 import { ReplicaState } from './replica-state';
 
-type Activation = Pick<DomainParts, 'isActive' | 'onReplaced'>;
+type Activation = Pick<DomainOptions, 'isActive' | 'onReplaced'>;
 
 /** Never holds, so nothing could be committed with it. */
 const closedFence: Compare = { key: stateRoot, target: 'createRevision', operator: '<', value: 0 };
@@ -117,7 +117,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     const { view } = this.state;
     const consensus = config.store === undefined ? messenger : undefined;
     const managers = new Managers({ store, view, consensus, fence, time, logger });
-    const parts: DomainParts = {
+    const options: DomainOptions = {
       config,
       store,
       logger,
@@ -134,7 +134,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     };
     this.current.joinService = joinService;
     this.current.managers = managers;
-    const domain = (this.current.domain = domainOf(parts, fence));
+    const domain = (this.current.domain = domainOf(options, fence));
     this.current.problems = new ProblemList({
       domain,
       managers,

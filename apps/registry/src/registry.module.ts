@@ -35,8 +35,12 @@ import { measureView } from './view-metrics';
       inject: [CONFIG, STORE, LOGGER, Messenger],
       useFactory: (config: RegistryConfig, store: Store, logger: Logger, messenger: Messenger) => {
         const { dataDir, historyMaxAgeMs: maxAgeMs, historyMaxBytes: maxBytes } = config;
-        const parts = { store, messenger, time: systemTime, logger };
-        return ReplicaState.open({ ...parts, dataDir, historyLimits: { maxAgeMs, maxBytes } });
+        const dependencies = { store, messenger, time: systemTime, logger };
+        return ReplicaState.open({
+          ...dependencies,
+          dataDir,
+          historyLimits: { maxAgeMs, maxBytes },
+        });
       },
     },
   ],

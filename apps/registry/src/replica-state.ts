@@ -38,14 +38,14 @@ export class ReplicaState {
 
   private constructor(
     private readonly options: ReplicaStateOptions,
-    parts: { view: FreshView; history: HistoryStore; writer: HistoryWriter },
+    dependencies: { view: FreshView; history: HistoryStore; writer: HistoryWriter },
   ) {
     const { store, messenger, time } = options;
     this.tasks = new FailingTasks(time);
     const logger = this.tasks.withLogger(options.logger);
-    this.view = parts.view;
-    this.history = parts.history;
-    this.writer = parts.writer;
+    this.view = dependencies.view;
+    this.history = dependencies.history;
+    this.writer = dependencies.writer;
     this.publisher = new EventPublisher(messenger, time);
     this.trimmer = new HistoryTrimmer({
       ...options.historyLimits,

@@ -9,5 +9,5 @@ export const registry = service({
   description: 'Hosts, networks and endpoints, and their history.',
   configSchema: registryConfigSchema,
   instanceId: (config) => config.replicaId,
-  module: (_config, parts) => withStore(RegistryModule, parts),
+  module: (_config, dependencies) => withStore(RegistryModule, dependencies),
 });

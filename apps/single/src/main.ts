@@ -7,11 +7,11 @@ import { gateway } from '../../gateway/src/service';
 import { hostAgent } from '../../host-agent/src/service';
 import { ipam } from '../../ipam/src/service';
 import { registry } from '../../registry/src/service';
-import { partNames, singleConfigSchema } from './single.config';
+import { serviceNames, singleConfigSchema } from './single.config';
 
 const services = { consensus, ipam, registry, gateway, 'host-agent': hostAgent };
 
 void runTogether('single', (environment) => {
   const { parts: settings } = parseConfiguration(singleConfigSchema, environment);
-  return partNames.map((name) => services[name].configure(settings[name]));
+  return serviceNames.map((name) => services[name].configure(settings[name]));
 });

@@ -4,11 +4,11 @@ import { jsonText } from '@skein/service-boot';
 import * as z from 'zod';
 
 /** Each depends on those before it. They stop in reverse order. */
-export const partNames = ['consensus', 'ipam', 'registry', 'gateway', 'host-agent'] as const;
+export const serviceNames = ['consensus', 'ipam', 'registry', 'gateway', 'host-agent'] as const;
 
 const environmentSchema = z.record(z.string(), z.string());
 
 export const singleConfigSchema = z.object({
   /** JSON: the environment variables that each service would have in its own process. */
-  parts: jsonText().pipe(z.record(z.enum(partNames), environmentSchema)),
+  parts: jsonText().pipe(z.record(z.enum(serviceNames), environmentSchema)),
 });

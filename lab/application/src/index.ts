@@ -27,7 +27,7 @@ export {
   type KernelsReport,
 } from './kernels/run';
 export { runLinks } from './links';
-export { programsForRelease, releasePartNames, runRelease } from './release/run';
+export { programsForRelease, releaseSuiteNames, runRelease } from './release/run';
 export { addRootlessUser, asUser } from './rootless-users';
 export { runApplication, stepNamesOf, type ApplicationReport } from './run';
 export {

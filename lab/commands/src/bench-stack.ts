@@ -18,13 +18,13 @@ export async function benchStack(
 ): Promise<void> {
   const { run, store, build, quick } = options;
   const path = store === undefined ? run.path : await pathWithEtcd(run.path, run.home);
-  const parts = { ...run, path };
+  const shared = { ...run, path };
   const rounds = options.rounds ?? (quick ? 1 : 3);
   const report =
     what === 'resync'
-      ? await benchResync({ ...parts, rounds, endpoints: quick ? 1_000 : 10_000 })
+      ? await benchResync({ ...shared, rounds, endpoints: quick ? 1_000 : 10_000 })
       : await benchAddresses({
-          ...parts,
+          ...shared,
           store,
           build: build === undefined ? undefined : resolve(build),
           plan: {

@@ -59,7 +59,7 @@ export async function simulateLifeguard(what: string, options: LifeguardOptions)
 }
 
 /** Runs in the worker process. */
-export async function lifeguardPart(): Promise<void> {
+export async function lifeguardShard(): Promise<void> {
   // eslint-disable-next-line skein/one-reader -- The parent process writes these lines.
   for await (const line of createInterface({ input: process.stdin })) {
     const outcome = await runLifeguard(JSON.parse(line) as LifeguardRun);
@@ -99,7 +99,7 @@ async function work(
   left: Iterator<LifeguardRun>,
   each: (outcome: LifeguardOutcome) => void,
 ): Promise<void> {
-  const args = ['--no-warnings', process.argv[1] ?? '', 'simulate-lifeguard-part'];
+  const args = ['--no-warnings', process.argv[1] ?? '', 'simulate-lifeguard-shard'];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const stop = (): void => void child.kill();
   process.once('exit', stop);

@@ -169,7 +169,7 @@ async function run(
     detached: true,
   });
   let output = '';
-  const collect = (part: Buffer): void => void (output += part.toString());
+  const collect = (chunk: Buffer): void => void (output += chunk.toString());
   child.stdout.on('data', collect);
   child.stderr.on('data', collect);
   const end = (by: NodeJS.Signals): void => {

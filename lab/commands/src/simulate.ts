@@ -77,7 +77,7 @@ async function trace(what: string, seed: number, plant: string | undefined): Pro
 }
 
 /** Runs in a worker process. Prints a line of JSON for each seed. */
-export async function simulatePart(
+export async function simulateShard(
   what: string,
   first: number,
   count: number,
@@ -185,24 +185,24 @@ interface Work {
 /** Distributes the seeds equally over one worker for each processor. The workers exit with this process. */
 async function spread(work: Work, each: (result: SeedResult) => void): Promise<void> {
   const workers = Math.min(work.count, Math.max(1, availableParallelism()));
-  const parts = Array.from({ length: workers }, (_, index) => {
+  const shards = Array.from({ length: workers }, (_, index) => {
     const from = Math.floor((work.count * index) / workers);
     const to = Math.floor((work.count * (index + 1)) / workers);
     return { ...work, first: work.first + from, count: to - from };
   });
-  await Promise.all(parts.map((part) => runPart(part, each)));
+  await Promise.all(shards.map((shard) => runShard(shard, each)));
 }
 
-async function runPart(part: Work, each: (result: SeedResult) => void): Promise<void> {
-  const args = ['simulate-part', part.what, String(part.first), String(part.count)];
-  if (part.plant !== undefined) args.push('--plant', part.plant);
+async function runShard(shard: Work, each: (result: SeedResult) => void): Promise<void> {
+  const args = ['simulate-shard', shard.what, String(shard.first), String(shard.count)];
+  if (shard.plant !== undefined) args.push('--plant', shard.plant);
   const child = spawn(process.execPath, ['--no-warnings', process.argv[1] ?? '', ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const stop = (): void => void child.kill();
   process.once('exit', stop);
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  let last = part.first - 1;
+  let last = shard.first - 1;
   for await (const line of createInterface({ input: child.stdout })) {
     const result = JSON.parse(line) as SeedResult;
     last = result.seed;
@@ -211,6 +211,6 @@ async function runPart(part: Work, each: (result: SeedResult) => void): Promise<
   process.off('exit', stop);
   if ((await ended) === 0) return;
   throw new SkeinError('internal', `The simulation of seed ${last + 1} failed`, {
-    facts: { repeat: repeatCommand(part.what, last + 1, part.plant) },
+    facts: { repeat: repeatCommand(shard.what, last + 1, shard.plant) },
   });
 }

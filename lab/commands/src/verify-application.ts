@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import {
-  releasePartNames,
+  releaseSuiteNames,
   runApplication,
   runRelease,
   stepNamesOf,
@@ -56,12 +56,12 @@ export async function verifyRelease(
   options: Omit<ProofOptions, 'seconds'> & Pick<ApplicationChoices, 'only'>,
 ): Promise<void> {
   const { only } = options;
-  chosenNames('Part', 'only', only, releasePartNames);
+  chosenNames('Part', 'only', only, releaseSuiteNames);
   return runProof(
     'steps',
     { ...options, seconds: 0 },
     (run) => runRelease({ ...run, only }),
-    (out, report) => reportText(out, report, `--only and one of ${releasePartNames.join(', ')}`),
+    (out, report) => reportText(out, report, `--only and one of ${releaseSuiteNames.join(', ')}`),
   );
 }
 

@@ -31,8 +31,8 @@ export function startCommand(
   const child = spawn(process.execPath, argv, { cwd, env });
   let stdout = '';
   let stderr = '';
-  child.stdout.on('data', (part: Buffer) => (stdout += part.toString()));
-  child.stderr.on('data', (part: Buffer) => (stderr += part.toString()));
+  child.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
+  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
   // A command may end without reading its input.
   child.stdin.on('error', () => undefined);
   const ended = new Promise<Run>((resolve, reject) => {

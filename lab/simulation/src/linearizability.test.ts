@@ -64,10 +64,10 @@ describe('linearizability checker', () => {
     expect(verdict(history)).toBe(expected);
   });
 
-  it('checks each part separately and names the violated one', () => {
+  it('checks each partition separately and names the violated one', () => {
     const history = [write(1, 2, 'a', 'x'), read(3, 4, 'a', 'x'), read(3, 4, 'a', 'y')];
-    const { result, part } = checkLinearizable(register, history, (input) => input.key);
-    expect([result, part]).toEqual(['violated', 'y']);
+    const { result, partition } = checkLinearizable(register, history, (input) => input.key);
+    expect([result, partition]).toEqual(['violated', 'y']);
   });
 
   it('returns gave_up when its budget is used up', () => {

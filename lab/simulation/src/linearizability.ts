@@ -35,28 +35,29 @@ interface Node {
 }
 
 /**
- * Checks each part of the history by itself; `partOf` names the object that an operation touches.
+ * Checks each partition of the history by itself; `partitionOf` names the object that an operation
+ * touches.
  */
 export function checkLinearizable<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   history: readonly Operation<Input, Output>[],
-  partOf: (input: Input) => string,
+  partitionOf: (input: Input) => string,
   budget = 200_000,
-): { readonly result: LinearizabilityResult; readonly part: string | null } {
-  const parts = new Map<string, Operation<Input, Output>[]>();
+): { readonly result: LinearizabilityResult; readonly partition: string | null } {
+  const partitions = new Map<string, Operation<Input, Output>[]>();
   for (const operation of history) {
-    const part = partOf(operation.input);
-    const operations = parts.get(part);
-    if (operations === undefined) parts.set(part, [operation]);
+    const partition = partitionOf(operation.input);
+    const operations = partitions.get(partition);
+    if (operations === undefined) partitions.set(partition, [operation]);
     else operations.push(operation);
   }
   let gaveUpAt: string | null = null;
-  for (const part of [...parts.keys()].sort()) {
-    const result = checkPart(model, parts.get(part) ?? [], budget);
-    if (result === 'violated') return { result, part };
-    if (result === 'gave_up') gaveUpAt = part;
+  for (const partition of [...partitions.keys()].sort()) {
+    const result = checkPartition(model, partitions.get(partition) ?? [], budget);
+    if (result === 'violated') return { result, partition };
+    if (result === 'gave_up') gaveUpAt = partition;
   }
-  return { result: gaveUpAt === null ? 'linearizable' : 'gave_up', part: gaveUpAt };
+  return { result: gaveUpAt === null ? 'linearizable' : 'gave_up', partition: gaveUpAt };
 }
 
 function buildList(operations: readonly Operation<unknown, unknown>[]): Node {
@@ -121,7 +122,7 @@ class BitSet {
   }
 }
 
-function checkPart<State, Input, Output>(
+function checkPartition<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],
   budget: number,

@@ -6,7 +6,7 @@ import type { Time } from '@skein/basics';
 import { hostProtocolVersion, keys, storedNetwork, type KeyValue } from '@skein/contracts';
 import type { Peer } from '@skein/kernel';
 import { Deadline, silentLogger as logger } from '@skein/messaging';
-import { domainOf, FreshView, type DomainParts, type Program } from '@skein/registry';
+import { domainOf, FreshView, type DomainOptions, type Program } from '@skein/registry';
 import { defaultTunnelPort as port } from '@skein/share';
 import { DesiredState, type TunnelPlan } from '@skein/dataplane';
 import { Random } from './random';
@@ -140,7 +140,7 @@ class CountingWorld {
   private pushed = new Set<string>();
 
   constructor(time: Time) {
-    const txn = async ({ success = [] }: Parameters<DomainParts['store']['txn']>[0]) => {
+    const txn = async ({ success = [] }: Parameters<DomainOptions['store']['txn']>[0]) => {
       const puts = success.flatMap((each) => (each.type === 'put' ? [each] : []));
       this.write(puts.map(({ key, value }) => [key, JSON.parse(value) as object]));
       return { succeeded: true, revision: this.domain.view.revision };
@@ -149,10 +149,14 @@ class CountingWorld {
       if (instance !== subject) this.work.asked += 1;
       return { usesOldKeyWith: [], unreached: [] };
     };
-    const store = { txn } as unknown as DomainParts['store'];
-    const parts = { config: { holdDownMs: 0, tunnelKeyMaxAgeMs: 0 }, store, time, logger };
-    const ports = { messenger: { request }, program: this.program, view: new FreshView(parts) };
-    this.domain = domainOf({ ...parts, ...ports } as unknown as DomainParts, () => ({
+    const store = { txn } as unknown as DomainOptions['store'];
+    const dependencies = { config: { holdDownMs: 0, tunnelKeyMaxAgeMs: 0 }, store, time, logger };
+    const ports = {
+      messenger: { request },
+      program: this.program,
+      view: new FreshView(dependencies),
+    };
+    this.domain = domainOf({ ...dependencies, ...ports } as unknown as DomainOptions, () => ({
       key: 'fence',
       target: 'version',
       operator: '=',

@@ -41,11 +41,11 @@ const service = (name: string, ...files: string[]): Unit => ({
 });
 
 /** One process for several services. It loads what each of them would. */
-const together = (name: string, parts: readonly Unit[], runsOn: Unit['runsOn']): Unit => ({
+const together = (name: string, members: readonly Unit[], runsOn: Unit['runsOn']): Unit => ({
   name: `skein@${name}.service`,
   runsOn: (host) => isManager(host) && runsOn(host),
-  restartFor: parts.flatMap(({ restartFor }) => restartFor),
-  reloadFor: parts.flatMap(({ reloadFor = [] }) => reloadFor),
+  restartFor: members.flatMap(({ restartFor }) => restartFor),
+  reloadFor: members.flatMap(({ reloadFor = [] }) => reloadFor),
 });
 
 const consensus: Unit = {

@@ -30,7 +30,7 @@ const service = (name: string, ...more: string[]) => [
 ];
 const unitOf = (name: string): string => `skein@${name}.service`;
 /** The units of the services that run in each combined unit. */
-const parts: Record<string, string[]> = {
+const members: Record<string, string[]> = {
   'skein@manager.service': ['consensus', 'ipam', 'registry', 'gateway'].map(unitOf),
   'skein@services.service': ['ipam', 'registry', 'gateway'].map(unitOf),
 };
@@ -66,7 +66,7 @@ for (const [unit, mark] of [
   ['skein@manager.service', 'combined-consensus'],
   ['skein@services.service', 'combined-layout'],
 ] as const)
-  read[unit] = [mark, ...parts[unit]!.flatMap((part) => read[part]!)];
+  read[unit] = [mark, ...members[unit]!.flatMap((member) => read[member]!)];
 /** A running process follows the cluster instead. */
 const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
 /** In memory if possible, since each write waits for the disk. */
@@ -174,8 +174,8 @@ export class FakeMachine implements Machine {
     this.running.delete(unit);
     if (!this.has(`/etc/skein/${read[unit]![0]}`)) return;
     if (unit in stoppedBy && this.has(`/etc/skein/${stoppedBy[unit]}`)) return;
-    const others = [...this.running.keys()].flatMap((each) => parts[each] ?? each);
-    this.hasRunServiceTwice ||= (parts[unit] ?? [unit]).some((each) => others.includes(each));
+    const others = [...this.running.keys()].flatMap((each) => members[each] ?? each);
+    this.hasRunServiceTwice ||= (members[unit] ?? [unit]).some((each) => others.includes(each));
     this.running.set(unit, { run: (runs += 1), loaded: this.#load(read[unit]!) });
     const name = unit.replace(/^skein.|\.service$/g, '');
     const path =

@@ -150,15 +150,15 @@ function singleSpecs(
 ): readonly ProcessSpec[] {
   const [manager = ''] = layout.managers;
   const [host] = layout.hosts;
-  const parts = {
+  const members = {
     consensus: managerProcess(manager),
     ipam: 'ipam',
     registry: 'registry',
     gateway: 'gateway',
     'host-agent': `agent-${host?.id}`,
   };
-  const names = Object.values(parts);
-  const environments = Object.entries(parts).map(([app, name]) => [
+  const names = Object.values(members);
+  const environments = Object.entries(members).map(([app, name]) => [
     app,
     each.find((spec) => spec.name === name)?.env,
   ]);

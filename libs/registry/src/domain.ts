@@ -72,7 +72,7 @@ import { UntrustedHosts } from './hosts/untrusted-hosts';
 import { SpareStocks } from './spares/spare-stocks';
 import { WaysOut } from './policy/ways-out';
 
-export interface DomainParts {
+export interface DomainOptions {
   readonly config: {
     readonly holdDownMs: number;
     readonly hostLeaseMs?: number;
@@ -103,10 +103,10 @@ export interface DomainParts {
 
 export type Domain = ReturnType<typeof domainOf>;
 
-export function domainOf(parts: DomainParts, fence: Fence) {
-  const { config, messenger, logger, store, view, program, time, ids } = parts;
+export function domainOf(options: DomainOptions, fence: Fence) {
+  const { config, messenger, logger, store, view, program, time, ids } = options;
   const commands = new CommandFence({
-    send: withServiceFacts(parts.send, view),
+    send: withServiceFacts(options.send, view),
     fence,
     store,
     time,
@@ -129,13 +129,13 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     logger,
   });
   const roster = new Roster(time.monotonicMs());
-  const feeds = parts.feeds ?? new Feeds({ view, program, time, logger });
+  const feeds = options.feeds ?? new Feeds({ view, program, time, logger });
   const { hostLeaseMs: leaseMs = defaultHostLeaseMs } = config;
-  const isActive = parts.isActive ?? (() => true);
+  const isActive = options.isActive ?? (() => true);
   const release = new HostRelease({ view, send, time });
   const sightings = new DownSightings();
   const enrolments = new Enrolments({ view });
-  const { managers } = parts;
+  const { managers } = options;
   const pace = new HeartbeatPace({ view, roster, feeds, enrolments, managers, messenger, time });
   const untrusted = new UntrustedHosts({ view, feeds, send, time, logger });
   const registry = new HostRegistry({
@@ -152,7 +152,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     leaseMs,
     isActive,
     managers,
-    admit: parts.admit,
+    admit: options.admit,
   });
   const fencing = new FenceReclaim({
     view,
@@ -187,7 +187,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     removal,
     hostKeys,
     stages,
-    onReplaced: parts.onReplaced,
+    onReplaced: options.onReplaced,
     store,
     view,
     messenger,
@@ -206,7 +206,7 @@ export function domainOf(parts: DomainParts, fence: Fence) {
     fence,
     time,
     logger,
-    demandDeclares: parts.demandDeclares,
+    demandDeclares: options.demandDeclares,
   });
   const ownEndpoints = new OwnEndpoints({
     view,

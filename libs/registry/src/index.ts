@@ -1,6 +1,6 @@
 // Public API: the decisions of the registry. The store, agents, ipam and the clock are ports.
 
-export { domainOf, startDomain, type Domain, type DomainParts } from './domain';
+export { domainOf, startDomain, type Domain, type DomainOptions } from './domain';
 export { agentPrograms, fenced, type Program } from './feeds/agent-programs';
 export { defaultHostLeaseMs } from './hosts/host-lease';
 export { defaultMaxKeyAgeMs } from './tunnel/key-rotation';

@@ -1,4 +1,4 @@
-// What many parts of the registry are given. A part's options name those that it needs.
+// What many classes of the registry are given. A class's options name those that it needs.
 
 import type { Time } from '@skein/basics';
 import type { Logger, Messenger } from '@skein/messaging';

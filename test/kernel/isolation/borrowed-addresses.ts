@@ -113,7 +113,7 @@ async function reachers(underlay: Underlay): Promise<Record<string, boolean>> {
     s.bind(9,()=>console.log('ready'));setTimeout(()=>process.exit(),30000);`;
   const listener = spawn('nsenter', ['--net=/run/netns/a', process.execPath, '-e', program]);
   let text = '';
-  listener.stdout.on('data', (part: Buffer) => (text += String(part)));
+  listener.stdout.on('data', (chunk: Buffer) => (text += String(chunk)));
   await once(listener.stdout, 'data');
   const closed = once(listener, 'close');
   for (const [name, sender] of Object.entries(senders)) send(name, sender, underlay);

@@ -23,7 +23,7 @@ export async function heard(
     program,
   ]);
   let text = '';
-  listener.stdout.on('data', (part: Buffer) => (text += String(part)));
+  listener.stdout.on('data', (chunk: Buffer) => (text += String(chunk)));
   await once(listener.stdout, 'data');
   const left = once(listener, 'exit');
   await run('nsenter', [`--net=/run/netns/${from}`, '--', process.execPath, '-e', say]);

@@ -59,7 +59,7 @@ async function serve(netns: string, address: string, port: number, data: string)
   }
   for (const server of streams) {
     server.on('connection', (stream) =>
-      stream.on('data', (part: Buffer) => stream.end(withLength(answer(part.subarray(2))))),
+      stream.on('data', (chunk: Buffer) => stream.end(withLength(answer(chunk.subarray(2))))),
     );
   }
 }
@@ -110,9 +110,9 @@ async function overTcp(
   const open = (): number => clientSocket(libc, 'stream', '0.0.0.0', { address, port: 53 });
   const stream = new Socket({ fd: inNamespace(libc, netns, open) });
   stream.write(withLength(query(name)));
-  const [part] = (await once(stream, 'data')) as [Buffer];
+  const [chunk] = (await once(stream, 'data')) as [Buffer];
   stream.destroy();
-  return answerText(part.subarray(2));
+  return answerText(chunk.subarray(2));
 }
 
 async function status(): Promise<ResolverStatus> {

@@ -97,7 +97,7 @@ async function rewriting() {
 async function whilePinging<T>(pace: string, work: () => Promise<T>) {
   const ping = spawn('nsenter', `--net=/run/netns/h2 ping -n ${pace} 10.1.0.5`.split(' '));
   let replies = '';
-  ping.stdout.on('data', (part: Buffer) => (replies += String(part)));
+  ping.stdout.on('data', (chunk: Buffer) => (replies += String(chunk)));
   await once(ping.stdout, 'data');
   const result = await work();
   for (let more = 0; more < 3; more += 1) await once(ping.stdout, 'data');

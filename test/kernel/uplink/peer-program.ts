@@ -13,7 +13,7 @@ createServer({ allowHalfOpen: true }, (socket) => {
   const from = plain(socket.remoteAddress);
   let bytes = 0;
   socket.on('error', () => undefined);
-  socket.on('data', (part) => (bytes += part.length));
+  socket.on('data', (chunk) => (bytes += chunk.length));
   // As many bytes go back, so that full segments travel both ways.
   socket.on('end', () => socket.end(`${name} ${from} ${bytes}`.padEnd(bytes)));
 }).listen(9);
@@ -63,7 +63,7 @@ function call({
       const socket = connect({ host: to, port, ...(from && { localAddress: from }) });
       let answer = '';
       close = () => socket.destroy();
-      socket.on('error', fail).on('data', (part) => (answer += String(part)));
+      socket.on('error', fail).on('data', (chunk) => (answer += String(chunk)));
       socket.on('end', () => end(answer));
       if (isHeld) held.push(() => socket.end(payload));
       else socket.end(payload);

@@ -16,7 +16,7 @@ import { SkeinError } from '@skein/errors';
 
 const lineFeed = 0x0a;
 
-type Part = 'header' | 'length' | 'frame' | 'trailer' | 'end';
+type Section = 'header' | 'length' | 'frame' | 'trailer' | 'end';
 
 export interface Backup {
   readonly header: BackupHeader;
@@ -25,7 +25,7 @@ export interface Backup {
 
 export class BackupReader {
   readonly #sha256 = createHash('sha256');
-  #part: Part = 'header';
+  #section: Section = 'header';
   #rest = Buffer.alloc(0);
   #frameBytes = 0;
   #size = 0;
@@ -65,22 +65,22 @@ export class BackupReader {
     return { header, trailer: this.#trailer };
   }
 
-  /** Parses the next part if it is complete. */
+  /** Parses the next section if it is complete. */
   #take(): boolean {
-    switch (this.#part) {
+    switch (this.#section) {
       case 'header':
         return this.#line((line) => {
           const refusal = 'Not a Skein backup, or a backup of a later release';
           const { skeinBackup: _format, ...header } = parsed(backupFileHeaderSchema, line, refusal);
           this.#header = header;
-          this.#part = 'length';
+          this.#section = 'length';
         });
       case 'length': {
         if (this.#rest.length < 4) return false;
         this.#frameBytes = this.#cut(4).readUInt32BE(0);
         if (this.#frameBytes > maxBackupFrameBytes)
           throw damaged('Backup file is damaged: a frame is too long');
-        this.#part = this.#frameBytes === 0 ? 'trailer' : 'frame';
+        this.#section = this.#frameBytes === 0 ? 'trailer' : 'frame';
         return true;
       }
       case 'frame': {
@@ -89,14 +89,14 @@ export class BackupReader {
         this.#sha256.update(frame);
         this.#size += frame.length;
         this.onState(frame);
-        this.#part = 'length';
+        this.#section = 'length';
         return true;
       }
       case 'trailer':
         return this.#line((line) => {
           const refusal = 'Backup file is damaged: its last line is invalid';
           this.#trailer = parsed(backupTrailerSchema, line, refusal);
-          this.#part = 'end';
+          this.#section = 'end';
         });
       case 'end':
         return false;

@@ -7,7 +7,7 @@ import { SkeinError, type Mute } from '@skein/contracts';
 import { demandedKeysOf, isTrusted, hostLabel } from '@skein/share';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import { otherHosts, type Configuration, type Labels } from './file-format';
-import { demandSameFixedParts } from './fixed-parts';
+import { demandSameFixedSettings } from './fixed-settings';
 import { planCreation, planDeletion, planNetwork } from './network-plan';
 import { differences, errorIn, optionChanges, patchOf, phases, stepFor } from './step';
 import type { Change, Draft, Step } from './step';
@@ -74,7 +74,7 @@ function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject
       const network = cluster.networks.get(name);
       if (settings === undefined) return network ? planDeletion(network) : [];
       if (network === undefined) return planCreation(name, settings);
-      demandSameFixedParts(network, settings);
+      demandSameFixedSettings(network, settings);
       return planNetwork(network, settings, () => admitsNewHosts(network, wanted, cluster));
     }
   }

@@ -110,11 +110,11 @@ async function registry(api: Api, isHost: boolean): Promise<Finding[]> {
   const exact = problems.map(async (problem) =>
     isHost ? withCauseOfSilence(problem, hosts) : problem,
   );
-  return [...passedParts(hosts, problems), ...(await Promise.all(exact)).map(findingOf)];
+  return [...passedChecks(hosts, problems), ...(await Promise.all(exact)).map(findingOf)];
 }
 
 /** Returns a finding for each part of the cluster in which the list has no problem. */
-function passedParts(hosts: readonly HostView[], problems: readonly Problem[]): Finding[] {
+function passedChecks(hosts: readonly HostView[], problems: readonly Problem[]): Finding[] {
   const audible = problems.filter(({ isMuted, isNote }) => !isMuted && !isNote);
   const hasNone = (test: (problem: Problem) => boolean): boolean => !audible.some(test);
   const areUp = hosts.every(({ state }) => state === 'up');

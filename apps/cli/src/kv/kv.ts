@@ -46,7 +46,7 @@ export async function get({ api, out }: Session, key: string, options: GetOption
   if (options.countOnly === true) return out.show(found, () => String(found.count));
   if (options.keysOnly === true) {
     await out.showData(found, found.kvs.map((kv) => kv.key).join('\n'));
-    if (found.more) out.note(partText(found));
+    if (found.more) out.note(truncationText(found));
     return;
   }
   const missing = `key not found at revision ${found.revision}`;
@@ -54,11 +54,11 @@ export async function get({ api, out }: Session, key: string, options: GetOption
   const rows = found.kvs.map((kv) => [kv.key, kv.modRevision, kv.version, kv.lease, kv.value]);
   out.show(found, () => [
     out.table(['key', 'revision', 'version', 'lease', 'value'], rows, 'no keys found'),
-    found.more && partText(found),
+    found.more && truncationText(found),
   ]);
 }
 
-function partText({ kvs, count }: { kvs: readonly KeyValue[]; count: number }): string {
+function truncationText({ kvs, count }: { kvs: readonly KeyValue[]; count: number }): string {
   return `… ${kvs.length} of ${count} keys`;
 }
 
@@ -192,7 +192,7 @@ function replyText(reply: ReplyOf<typeof transactionContract>): string {
     if (result.type !== 'range') return [JSON.stringify(result)];
     if (result.count === 0) return ['key not found'];
     const shown = result.kvs.map((kv) => `${kv.key} = ${kv.value} (revision ${kv.modRevision})`);
-    return result.more ? [...shown, partText(result)] : shown;
+    return result.more ? [...shown, truncationText(result)] : shown;
   });
   return [head, ...lines].join('\n');
 }

@@ -39,14 +39,14 @@ export function registerSimulateCommands(program: SkeinCommand): void {
       await simulate(what, { ...options, json });
     });
   program
-    .command('simulate-part <what> <first> <count>', { hidden: true })
+    .command('simulate-shard <what> <first> <count>', { hidden: true })
     .option('--plant <fault>')
     .action(async (what: string, first: string, seeds: string, options: { plant?: string }) => {
-      const { simulatePart } = await (await loadLab('simulate')).simulate();
-      await simulatePart(what, Number(first), Number(seeds), options.plant);
+      const { simulateShard } = await (await loadLab('simulate')).simulate();
+      await simulateShard(what, Number(first), Number(seeds), options.plant);
     });
-  program.command('simulate-lifeguard-part', { hidden: true }).action(async () => {
-    const { lifeguardPart } = await (await loadLab('simulate')).lifeguard();
-    await lifeguardPart();
+  program.command('simulate-lifeguard-shard', { hidden: true }).action(async () => {
+    const { lifeguardShard } = await (await loadLab('simulate')).lifeguard();
+    await lifeguardShard();
   });
 }

@@ -3,7 +3,7 @@
 
 import {
   findLimits,
-  lackingPart,
+  lackingCapability,
   sampleTables,
   type Attempt,
   type SampleTable,
@@ -42,7 +42,7 @@ export async function refusedRules(): Promise<RefusedRules[]> {
     const feature = optionalTables[sample.table.replace(/.*-/, '')];
     const error = refused.has(feature) ? undefined : await load(sample);
     if (error === undefined) continue;
-    const lack = await lackingPart(sample.script.split('\n'), hostNetns, attempt);
+    const lack = await lackingCapability(sample.script.split('\n'), hostNetns, attempt);
     refused.set(feature, `table ${sample.table}: ${lack ?? error}`);
   }
   return [...refused].map(([feature, reason]) => ({ feature, reason }));

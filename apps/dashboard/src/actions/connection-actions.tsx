@@ -3,8 +3,8 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { shownNameOf } from '@skein/share';
 import type { Endpoint } from '../model/world';
-import type { Action } from '../parts/action-dialog';
-import { StateLine } from '../parts/state-mark';
+import type { Action } from '../components/action-dialog';
+import { StateLine } from '../components/state-mark';
 
 export function tryConnection(client: GatewayClient, source: Endpoint, target: Endpoint): Action {
   return {

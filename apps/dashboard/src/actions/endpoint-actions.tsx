@@ -2,8 +2,8 @@
 
 import type { AttachedEndpoint, GatewayClient } from '@skein/gateway-client';
 import { byName, networkName, type Endpoint, type Host, type World } from '../model/world';
-import type { Action } from '../parts/action-dialog';
-import { StateLine, StateMark } from '../parts/state-mark';
+import type { Action } from '../components/action-dialog';
+import { StateLine, StateMark } from '../components/state-mark';
 
 const address = 'addresses.0';
 const netns = 'sandbox.netns';

@@ -3,7 +3,7 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { namesText } from '../model/names-text';
 import { networkName, type Host, type World } from '../model/world';
-import { noResult, type Action } from '../parts/action-dialog';
+import { noResult, type Action } from '../components/action-dialog';
 
 export function drainHost(client: GatewayClient, world: World, host: Host): Action {
   const held = [...world.endpoints.values()].filter((endpoint) => endpoint.host === host.id);

@@ -3,7 +3,7 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { namesText } from '../model/names-text';
 import { isSuspended, type Network, type World } from '../model/world';
-import { noResult, type Action } from '../parts/action-dialog';
+import { noResult, type Action } from '../components/action-dialog';
 
 const subnet = 'subnets.0.cidr';
 

@@ -3,7 +3,7 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { flowPortText, selectorKey, selectorOfPeer, type Flow } from '@skein/share';
 import { namesText } from '../model/names-text';
-import type { Action } from '../parts/action-dialog';
+import type { Action } from '../components/action-dialog';
 
 /** Undefined if no rule can select one of its peers. */
 export function allowFlow(client: GatewayClient, network: string, flow: Flow): Action | undefined {

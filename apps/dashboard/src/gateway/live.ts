@@ -16,7 +16,7 @@ import {
   needsLists,
   emptyWorld,
   withDetails,
-  withParts,
+  withLists,
   worldOf,
   type World,
 } from '../model/world';
@@ -156,8 +156,8 @@ export class Live {
       this.#stream = undefined;
       return this.#begin();
     }
-    const parts = { hosts: hosts.items, networks: networks.items };
-    this.#set({ world: withParts(this.#state.world, parts) });
+    const loaded = { hosts: hosts.items, networks: networks.items };
+    this.#set({ world: withLists(this.#state.world, loaded) });
   }
 
   async #begin(): Promise<void> {
@@ -221,7 +221,7 @@ export class Live {
       readHosts(this.client),
       this.client.ask('/v1/reachability', {}, limitMs),
     ]);
-    const world = withParts(this.#state.world, { hosts: hosts.items });
+    const world = withLists(this.#state.world, { hosts: hosts.items });
     this.#set({ world, reachability });
   }
 

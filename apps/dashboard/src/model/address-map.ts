@@ -45,18 +45,18 @@ export type AddressMap =
 export const maxCells = 1_024n;
 const blockBits = 8;
 
-/** `part` is the subnet itself, or a block of it that the user has opened. */
+/** `range` is the subnet itself, or a block of it that the user has opened. */
 export function addressMap(
   subnet: Pick<SubnetRecord, 'cidr' | 'gateway' | 'reserved'>,
-  part: string,
+  range: string,
   holdings: readonly Holding[],
 ): AddressMap {
   const whole = cidrOf(subnet.cidr);
-  const shown = cidrOf(part);
+  const shown = cidrOf(range);
   const known = holdings
     .map((holding) => ({ holding, at: addressOf(holding.address) }))
     .filter(({ at }) => contains(shown, at));
-  if (cidrSize(shown) > maxCells) return blocksOf(part, known);
+  if (cidrSize(shown) > maxCells) return blocksOf(range, known);
   const byOffset = new Map(known.map(({ holding, at }) => [offsetOf(shown, at), holding]));
   const reserved = new Set(Object.values(subnet.reserved));
   const cells = Array.from({ length: Number(cidrSize(shown)) }, (_, index): Cell => {
@@ -81,10 +81,10 @@ function stateOf({ state, kind }: Holding): CellState {
 }
 
 function blocksOf(
-  part: string,
+  range: string,
   known: readonly { readonly holding: Holding; readonly at: ReturnType<typeof addressOf> }[],
 ): AddressMap {
-  const shown = cidrOf(part);
+  const shown = cidrOf(range);
   const prefixLength = shown.prefixLength + blockBits;
   const size = cidrSize(subnetAt(shown, { prefixLength, index: 0n }));
   const byBlock = Map.groupBy(known, ({ at }) => offsetOf(shown, at) / size);

@@ -45,11 +45,11 @@ export function faultOf({ hosts, networks }: World, endpoint: Endpoint): string 
 }
 
 /** Replaces the hosts and networks by newer lists. Endpoints come and go only through events. */
-export function withParts(world: World, parts: Partial<Pick<Snapshot, 'hosts' | 'networks'>>) {
+export function withLists(world: World, lists: Partial<Pick<Snapshot, 'hosts' | 'networks'>>) {
   return {
     ...world,
-    ...(parts.hosts === undefined ? {} : { hosts: byId(parts.hosts) }),
-    ...(parts.networks === undefined ? {} : { networks: byId(parts.networks) }),
+    ...(lists.hosts === undefined ? {} : { hosts: byId(lists.hosts) }),
+    ...(lists.networks === undefined ? {} : { networks: byId(lists.networks) }),
   };
 }
 

@@ -2,7 +2,7 @@
 
 import { useState, type FormEvent } from 'react';
 import { plainValue } from '@skein/basics';
-import { Mark } from '../parts/icons';
+import { Mark } from '../components/icons';
 
 export function SignIn(props: {
   readonly problem: string | undefined;

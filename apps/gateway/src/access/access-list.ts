@@ -27,7 +27,7 @@ import { canEnd, entriesOf, findKept, labelOf, remainingOf } from './removal-pla
 import type { TokenCache } from './token-cache';
 import { configuredAuthor, type Caller, type TokenGrant } from './tokens';
 
-export interface AccessListParts {
+export interface AccessListOptions {
   readonly store: Store;
   readonly tokens: TokenCache;
   readonly configured: readonly TokenGrant[];
@@ -56,13 +56,13 @@ const unlessGone = undefinedIf(
 export class AccessList {
   readonly #now: () => number;
 
-  constructor(private readonly parts: AccessListParts) {
-    this.#now = parts.now ?? Date.now;
+  constructor(private readonly options: AccessListOptions) {
+    this.#now = options.now ?? Date.now;
   }
 
   /** Leaves out what has ended for good. An expired device can be extended, so it is listed. */
   async list(ask: Asking['ask']): Promise<AccessEntry[]> {
-    const configured = this.parts.configured.map(({ name, role }): AccessEntry => {
+    const configured = this.options.configured.map(({ name, role }): AccessEntry => {
       const { name: shown } = configuredAuthor(name);
       return { kind: 'configured-token', id: name, name: shown, role };
     });
@@ -115,7 +115,7 @@ export class AccessList {
     request: Pick<NatsCredentialRecord, 'name' | 'expiresAt'>,
     { caller, requestId, newId }: Asking,
   ): Promise<NatsCredentialRecord> {
-    const { store } = this.parts;
+    const { store } = this.options;
     const created = { request: requestId, at: this.#now(), author: caller.author };
     const record = { ...request, id: newId().slice(0, 8), created };
     await store.put({ key: keys.natsCredential(record.id), value: JSON.stringify(record) });
@@ -130,7 +130,7 @@ export class AccessList {
     // The newest first: a token of release 0.6.0 leads to the person only while its creator exists.
     const tokens = ofKind('token').sort((a, b) => (b.createdAt ?? 0) - (a.createdAt ?? 0));
     for (const { id } of tokens)
-      await this.parts.tokens.revoke(id, caller.author).catch(unlessGone);
+      await this.options.tokens.revoke(id, caller.author).catch(unlessGone);
     for (const { id } of ofKind('join-token'))
       await ask(revokeJoinTokenContract, { id }).catch(unlessGone);
     const hosts: string[] = [];
@@ -145,7 +145,7 @@ export class AccessList {
   }
 
   async #tokens(): Promise<AccessEntry[]> {
-    const { tokens } = this.parts;
+    const { tokens } = this.options;
     const usable = (await tokens.list()).tokens.filter(({ state }) => state === 'usable');
     return usable.map((token) => {
       const { id, name, role, created, expiresAt, lastUsedAt } = token;
@@ -156,7 +156,7 @@ export class AccessList {
   }
 
   async #joinTokens(ask: Asking['ask']): Promise<AccessEntry[]> {
-    const { tokens } = await readLongList('tokens', (part) => ask(listJoinTokensContract, part));
+    const { tokens } = await readLongList('tokens', (page) => ask(listJoinTokensContract, page));
     const joins = (await this.#identities()).sort((a, b) => a.joined.at - b.joined.at);
     const usedAt = new Map(joins.map(({ joinToken, joined }) => [joinToken, joined.at]));
     return tokens
@@ -168,7 +168,7 @@ export class AccessList {
   }
 
   async #natsCredentials(): Promise<AccessEntry[]> {
-    const { rollout } = (await readManagers(this.parts.store)) ?? {};
+    const { rollout } = (await readManagers(this.options.store)) ?? {};
     // A generation is the time at which its secrets were made.
     const replacedAt = rollout?.isFinished ? rollout.generation : 0;
     return (await this.#natsRecords())
@@ -179,7 +179,7 @@ export class AccessList {
   }
 
   async #rootlessUsers(): Promise<AccessEntry[]> {
-    const hosts = await readRecords(this.parts.store, keys.hosts, hostRecordSchema);
+    const hosts = await readRecords(this.options.store, keys.hosts, hostRecordSchema);
     return hosts.flatMap(({ id: host, rootlessUsers = [] }) =>
       rootlessUsers.flatMap(({ user: name, networks, since: createdAt }) =>
         networks.map((network): AccessEntry => {
@@ -192,11 +192,11 @@ export class AccessList {
   }
 
   #natsRecords(): Promise<NatsCredentialRecord[]> {
-    return readRecords(this.parts.store, keys.natsCredentials, natsCredentialRecordSchema);
+    return readRecords(this.options.store, keys.natsCredentials, natsCredentialRecordSchema);
   }
 
   #identities(): Promise<HostIdentityRecord[]> {
-    return readRecords(this.parts.store, keys.hostIdentities, hostIdentityRecordSchema);
+    return readRecords(this.options.store, keys.hostIdentities, hostIdentityRecordSchema);
   }
 }
 

@@ -29,7 +29,7 @@ const followMs = 2_000;
 const retryMs = 500;
 const tokenPattern = /^skein-([a-z0-9]{8})-([A-Za-z0-9_-]{43})$/;
 
-export interface TokenCacheParts {
+export interface TokenCacheOptions {
   readonly store: Pick<Store, 'get' | 'range' | 'txn' | 'watch' | 'maxOperations'>;
   readonly now?: () => number;
   readonly warn: (facts: object, message: string) => void;
@@ -49,8 +49,8 @@ export class TokenCache {
   #isClosed = false;
   #wake: (() => void)[] = [];
 
-  constructor(private readonly parts: TokenCacheParts) {
-    this.#now = parts.now ?? Date.now;
+  constructor(private readonly options: TokenCacheOptions) {
+    this.#now = options.now ?? Date.now;
   }
 
   /** Loads the tokens and watches for changes. Retries while the store does not answer. */
@@ -137,7 +137,7 @@ export class TokenCache {
     // Invariant (P13): a revoked token creates no other, even if this gateway lags behind.
     if (by.id !== undefined && by.isConfigured !== true) compare.push(exists(by.id));
     const success = [{ type: 'put', key, value: JSON.stringify(record) } as const];
-    const { store } = this.parts;
+    const { store } = this.options;
     const { author } = by;
     const { succeeded, revision } = await commitAuthored(store, { compare, success }, {}, author);
     if (!succeeded) throw new SkeinError('unauthenticated', 'Token revoked');
@@ -146,7 +146,7 @@ export class TokenCache {
   }
 
   async list(): Promise<{ tokens: AccessView[]; revision: number }> {
-    const { store } = this.parts;
+    const { store } = this.options;
     const span = { prefix: true, limit: maxStoredTokens };
     const { kvs, revision } = await store.range({ key: keys.accessTokens, ...span });
     const uses = await store.range({ key: keys.accessUses, ...span });
@@ -167,7 +167,7 @@ export class TokenCache {
     const compare = [exists(id)];
     const own = [keys.accessToken(id), keys.accessUse(id)];
     const success = own.map((key) => ({ type: 'delete', key }) as const);
-    const { store } = this.parts;
+    const { store } = this.options;
     const { succeeded, revision } = await commitAuthored(store, { compare, success }, {}, author);
     if (!succeeded) {
       const details = { field: 'token', facts: { token: id } };
@@ -188,11 +188,11 @@ export class TokenCache {
     for (const [id, at] of due) {
       const put = { type: 'put' as const, key: keys.accessUse(id), value: JSON.stringify({ at }) };
       try {
-        await this.parts.store.txn({ compare: [exists(id)], success: [put], failure: [] });
+        await this.options.store.txn({ compare: [exists(id)], success: [put], failure: [] });
         this.#written.set(id, at);
       } catch (thrown) {
         const { code } = SkeinError.from(thrown);
-        this.parts.warn({ code }, 'failed to save the last use of a token');
+        this.options.warn({ code }, 'failed to save the last use of a token');
         return;
       }
     }
@@ -201,7 +201,7 @@ export class TokenCache {
   async #load(): Promise<void> {
     try {
       const span = { key: keys.accessTokens, prefix: true, limit: maxStoredTokens };
-      const { kvs, revision } = await this.parts.store.range(span);
+      const { kvs, revision } = await this.options.store.range(span);
       if (this.#isClosed) return;
       this.#records.clear();
       for (const kv of kvs) this.#put(kv);
@@ -209,13 +209,13 @@ export class TokenCache {
       this.#follow(revision + 1);
     } catch (thrown) {
       if (this.#isClosed) return;
-      this.parts.warn({ code: SkeinError.from(thrown).code }, 'tokens are not loaded yet');
+      this.options.warn({ code: SkeinError.from(thrown).code }, 'tokens are not loaded yet');
       this.#retry = setTimeout(() => void this.#load(), retryMs);
     }
   }
 
   #follow(fromRevision: number): void {
-    this.#watch = this.parts.store.watch({
+    this.#watch = this.options.store.watch({
       prefix: keys.accessTokens,
       fromRevision,
       onEvents: (revisions) => {
@@ -237,7 +237,7 @@ export class TokenCache {
       const record = recordOf(kv);
       this.#records.set(record.id, record);
     } catch (thrown) {
-      this.parts.warn({ key: kv.key, error: String(thrown) }, 'a token is malformed');
+      this.options.warn({ key: kv.key, error: String(thrown) }, 'a token is malformed');
     }
   }
 

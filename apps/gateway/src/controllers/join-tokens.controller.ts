@@ -79,8 +79,8 @@ export class JoinTokensController {
     example: { tokens: [tokenExample], revision: 44 },
   })
   async listJoinTokens({ query: { limit = 100, cursor } }: Paged, { ask }: RouteContext) {
-    const { tokens, revision } = await readLongList('tokens', (part) =>
-      ask(listJoinTokensContract, part),
+    const { tokens, revision } = await readLongList('tokens', (page) =>
+      ask(listJoinTokensContract, page),
     );
     const { items, ...rest } = pageOf(tokens, ({ id }) => id, { limit, cursor });
     return { tokens: items, ...rest, revision };

@@ -1,5 +1,5 @@
 // Reads the store's history for HTTP clients, which accept answers of any size. A revision that is too large for one message
-// arrives in parts, which are joined here.
+// arrives in chunks, which are joined here.
 
 import { undefinedIf, type historyContract, type ReplyOf, type RequestOf } from '@skein/contracts';
 

@@ -10,7 +10,7 @@ export function traceRequests(fastify: FastifyInstance, tracing: Tracing): void 
     const { route } = request.routeOptions.config;
     if (route?.method !== method || route.mediaType !== undefined) return done();
     const { traceparent } = request.headers;
-    const part = tracing.begin({
+    const span = tracing.begin({
       kind: 'request',
       name: `${method} ${route.path}`,
       requestIds: [requestId],
@@ -26,7 +26,7 @@ export function traceRequests(fastify: FastifyInstance, tracing: Tracing): void 
       const { statusCode: status, writableFinished } = reply.raw;
       const code = !writableFinished ? 'cancelled' : status < 400 ? 'ok' : String(status);
       const facts = writableFinished ? { 'http.response.status_code': status } : undefined;
-      part?.end({ code, isFailure: status >= 500, facts });
+      span?.end({ code, isFailure: status >= 500, facts });
     });
     done();
   });

@@ -39,11 +39,11 @@ it('bring the cluster back with the recovery key, whoever has asked for the back
   expect(await sealWith([])).toBeUndefined();
 
   const key = createRecoveryKey();
-  const part = { header: {}, offset: 0, data: '', done: true, size: 0, sha256 } as never;
+  const chunk = { header: {}, offset: 0, data: '', done: true, size: 0, sha256 } as never;
   let ending = '';
   for await (const bytes of backupFile(
-    part,
-    async () => part,
+    chunk,
+    async () => chunk,
     await sealWith([{ value: key.publicKey }]),
   ))
     ending = Buffer.from(bytes.subarray(4)).toString();

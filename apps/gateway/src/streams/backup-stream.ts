@@ -1,6 +1,7 @@
-// `GET /v1/cluster/backup`: fetches a replica's backup in parts and sends it as a backup file. The next part is fetched only when
-// the last one has been sent, so nothing accumulates for a slow client. If the data does not match the replica's checksum, or the
-// replica stops answering, the connection is closed without the last line, which marks a complete file.
+// `GET /v1/cluster/backup`: fetches a replica's backup in chunks and sends it as a backup file. The
+// next chunk is fetched only when the last one has been sent, so nothing accumulates for a slow
+// client. If the data does not match the replica's checksum, or the replica stops answering, the
+// connection is closed without the last line, which marks a complete file.
 
 import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -25,8 +26,8 @@ export async function streamBackup(
   clusterName?: string,
 ): Promise<void> {
   const { response } = context;
-  const part = await fetchPart(context, replica, undefined, 0);
-  const first = { ...part, header: { ...part.header, clusterName } };
+  const chunk = await fetchChunk(context, replica, undefined, 0);
+  const first = { ...chunk, header: { ...chunk.header, clusterName } };
   context.takeOver();
   response.writeHead(200, {
     'content-type': backupContentType,
@@ -34,7 +35,7 @@ export async function streamBackup(
     'cache-control': 'no-store',
     'x-request-id': context.requestId,
   });
-  const next = (backup: string, offset: number) => fetchPart(context, replica, backup, offset);
+  const next = (backup: string, offset: number) => fetchChunk(context, replica, backup, offset);
   for await (const bytes of backupFile(first, next, seal)) await write(response, bytes);
   response.end();
 }
@@ -45,7 +46,7 @@ export function fileName(
   return `${header.clusterName ?? header.clusterId}-${header.revision}.skein-backup`;
 }
 
-async function fetchPart(
+async function fetchChunk(
   { ask, tokenEnd }: Pick<StreamContext, 'ask' | 'tokenEnd'>,
   instance: string,
   backup: string | undefined,
@@ -59,7 +60,7 @@ async function fetchPart(
     return next;
   };
   return withRetry(attempt, {
-    // If the first part fails, nothing has been sent yet: the client gets the error and can retry.
+    // If the first chunk fails, nothing has been sent yet: the client gets the error and can retry.
     mayRepeat: ({ retryable }) => backup !== undefined && retryable && (failures += 1) < attempts,
     pause: (ms) => delay(ms),
     remainingMs: () => stallLimitMs,

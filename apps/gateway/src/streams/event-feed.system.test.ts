@@ -51,12 +51,12 @@ function ask(lastEventId?: number): Socket {
 
 /** Everything up to the end of the stream, or until all events have been seen. */
 async function read(socket: Socket): Promise<string> {
-  const parts: string[] = [];
-  for await (const part of socket) {
-    parts.push(String(part));
-    if (parts.slice(-4).join('').includes(`id: ${total}\n`)) break;
+  const chunks: string[] = [];
+  for await (const chunk of socket) {
+    chunks.push(String(chunk));
+    if (chunks.slice(-4).join('').includes(`id: ${total}\n`)) break;
   }
-  return parts.join('');
+  return chunks.join('');
 }
 
 const idsIn = (seen: string): number[] =>

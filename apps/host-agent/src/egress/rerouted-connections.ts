@@ -6,7 +6,7 @@ import { egressPurpose, type DesiredState } from '@skein/dataplane';
 import type { Change, Connections } from '@skein/kernel';
 import type { Logger } from '@skein/messaging';
 
-interface Parts {
+interface Options {
   /** Undefined if the kernel carries no traffic. */
   readonly connections: Connections | undefined;
   readonly desired: DesiredState;
@@ -23,8 +23,8 @@ function mayReroute({ object }: Change): boolean {
 }
 
 /** Call with the changes that were made. Its time grows with the traffic. Never rejects. */
-export async function forgetRerouted(made: readonly Change[], parts: Parts): Promise<void> {
-  const { connections, desired, logger } = parts;
+export async function forgetRerouted(made: readonly Change[], options: Options): Promise<void> {
+  const { connections, desired, logger } = options;
   for (const netns of new Set(made.filter(mayReroute).map(({ object }) => object.netns))) {
     await connections
       ?.forgetOutbound(netns, (openings) => desired.reroutedAmong(netns, openings))

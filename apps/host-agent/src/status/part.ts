@@ -7,11 +7,11 @@ import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import type { ProblemWatch } from '../problems/problem-watch';
 import { measureAgent } from './agent-metrics';
-import { AgentReport, type ReportedParts } from './agent-report';
+import { AgentReport, type AgentReportOptions } from './agent-report';
 import { serveStatus, serveWithdrawals } from './local-sockets';
 import { AgentStatusController } from './status.controller';
 
-interface StatusNeeds extends Pick<ReportedParts, 'kernel' | 'gossip' | 'prober'> {
+interface StatusNeeds extends Pick<AgentReportOptions, 'kernel' | 'gossip' | 'prober'> {
   readonly problemWatch: ProblemWatch;
   readonly edge: EdgeCheck;
   readonly runtimes: Runtimes;

@@ -4,7 +4,7 @@ import { isFirewall, nftScript, type Change, type Kernel, type KernelObject } fr
 import {
   deviceTrials,
   findLimits,
-  lackingPart,
+  lackingCapability,
   lackOfModule,
   meansAbsence,
   trials,
@@ -65,8 +65,8 @@ class TrialRun {
     const takesBigTcp = noBigTcp === undefined;
     const noDevice = await this.#refusal([[bridge]]);
     if (noDevice !== undefined) return noAbilities(noDevice);
-    const { limits, refusals: ofParts } = await findLimits(this.netns, this.#attempt);
-    const refusals: Record<string, string | undefined> = ofParts;
+    const { limits, refusals: ofCapabilities } = await findLimits(this.netns, this.#attempt);
+    const refusals: Record<string, string | undefined> = ofCapabilities;
     for (const trial of trials) {
       const refusal = await this.#refusal(trialSteps(trial, this.netns, limits));
       if (refusal === undefined) continue;
@@ -90,7 +90,7 @@ class TrialRun {
   async #reason(changes: readonly Change[], at: number, error: string): Promise<string> {
     const { object } = changes[at] as Change;
     if (isFirewall(object)) {
-      const lack = await lackingPart(nftScript(changes), this.netns, this.#attempt);
+      const lack = await lackingCapability(nftScript(changes), this.netns, this.#attempt);
       return lack ?? `the kernel refuses the table ${object.table} (${error})`;
     }
     const module = moduleOf(object);

@@ -33,15 +33,15 @@ export interface StackReport {
 }
 
 export async function benchAddresses(options: AddressBenchOptions): Promise<StackReport> {
-  const { plan, store, build, profileDir, ...parts } = options;
-  const { home, path } = parts;
+  const { plan, store, build, profileDir, ...shared } = options;
+  const { home, path } = shared;
   const figures = addressFigures.filter(
     ({ group, figure }) => plan.only.includes(group) || plan.only.includes(figure),
   );
   return interruptible(async (signal) => {
     const etcd = store === undefined ? null : findProgram('etcd', home, path);
     const machine = machineOf(options, etcd);
-    const own = new AddressBench(plan, { ...parts, profileDir });
+    const own = new AddressBench(plan, { ...shared, profileDir });
     const peerName = store ?? build;
     const peer =
       peerName === undefined
@@ -50,7 +50,7 @@ export async function benchAddresses(options: AddressBenchOptions): Promise<Stac
             path,
             store,
             home: build ?? home,
-            progress: (text) => parts.progress(`${peerName}: ${text}`),
+            progress: (text) => shared.progress(`${peerName}: ${text}`),
             profileDir: profileDir === undefined ? undefined : join(profileDir, store ?? 'build'),
           });
     for (const figure of figures) {

@@ -66,10 +66,10 @@ export async function benchDataplane(options: DataplaneOptions): Promise<Datapla
   demandRoot('dataplane');
   return interruptible(async (signal) => {
     const machine = machineOf(options);
-    const parts = { home, path, profileDir, progress };
-    const engines = withSwarm ? await DockerStack.start(path, stackOptions(parts, signal)) : null;
+    const shared = { home, path, profileDir, progress };
+    const engines = withSwarm ? await DockerStack.start(path, stackOptions(shared, signal)) : null;
     const stack =
-      engines?.stack ?? (await Stack.start(stackOptions({ ...parts, hosts: 2 }, signal)));
+      engines?.stack ?? (await Stack.start(stackOptions({ ...shared, hosts: 2 }, signal)));
     try {
       const { places } = stack;
       const ways: NamedWay[] = await buildSkeinWays(stack, engines);

@@ -4,7 +4,7 @@
 import {
   HeartbeatLoop,
   limitReports,
-  PushParts,
+  PushChunks,
   ShareIntake,
   type AgentEvent,
   type HostReports,
@@ -34,7 +34,7 @@ export class SimulatedHost {
   refusals = 0;
   /** When the latest heartbeat that got a lease was sent. */
   leasedAt = 0;
-  readonly #parts = new PushParts();
+  readonly #chunks = new PushChunks();
   readonly #intake: ShareIntake | undefined;
   #programmed = { programmed: 0, digest: '' };
   #reports: HostReports = { opinions: [], reachability: [] };
@@ -99,7 +99,7 @@ export class SimulatedHost {
   }
 
   #program(request: ProgramRequest): ProgramReply {
-    const push = this.#parts.take(request);
+    const push = this.#chunks.take(request);
     if (typeof push === 'number') return this.#reply({ partsHeld: push });
     if (push === null || push.revision < this.#programmed.programmed) {
       return this.#reply({ snapshotWanted: true });

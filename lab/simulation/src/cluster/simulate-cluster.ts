@@ -310,19 +310,27 @@ class ClusterWorld implements ReplicaObserver, World<ClusterFaultKind, ClusterDe
   async converge(): Promise<void> {
     const { simulation, replicas, network, damageLimits, faults, clients, committed } = this;
     const { openCalls } = this;
-    const parts = { simulation, replicas, network, damageLimits, faults, clients, committed };
-    await new Convergence({ ...parts, openCalls }).run();
+    const dependencies = {
+      simulation,
+      replicas,
+      network,
+      damageLimits,
+      faults,
+      clients,
+      committed,
+    };
+    await new Convergence({ ...dependencies, openCalls }).run();
     if (simulation.violations.isClean) this.isLinearizabilityUnknown = this.checkHistory();
   }
 
   private checkHistory(): boolean {
     this.answers.finish();
     const history = keyHistory(this.answers, this.committed);
-    const { result, part } = checkLinearizable(keyModel, history, ({ key }) => key);
+    const { result, partition } = checkLinearizable(keyModel, history, ({ key }) => key);
     if (result === 'violated') {
       this.simulation.violations.report(
         'linearizability',
-        `no order of operations explains what clients saw of ${part}`,
+        `no order of operations explains what clients saw of ${partition}`,
       );
     }
     return result === 'gave_up';

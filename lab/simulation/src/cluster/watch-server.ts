@@ -1,5 +1,5 @@
 // The watches of one simulated replica. They use the leader's code, but here every replica serves them, with a message size so small that
-// ordinary revisions are split into parts.
+// ordinary revisions are split into chunks.
 import type { WatchMessage } from '@skein/contracts';
 import type { ReplicaListener } from '@skein/replica';
 import type { Store } from '@skein/store';

@@ -1,5 +1,5 @@
-// A share much larger than a NATS message: the registry's code sends it in parts and the agent's code joins them, while messages are lost
-// and repeated.
+// A share much larger than a NATS message: the registry's code sends it in chunks and the agent's
+// code joins them, while messages are lost and repeated.
 
 import { describe, expect, it } from '@jest/globals';
 import type { Agent, ProgramRequest } from '@skein/agent';
@@ -62,7 +62,7 @@ describe('a share of 50,000 endpoints and 10,000 services', () => {
       const facts = { bytes, limit: maxBytes };
       if (bytes > maxBytes) throw new SkeinError('payload_too_large', 'Too large', { facts });
       sent += 1;
-      // The agent restarts halfway and has lost the parts that it had.
+      // The agent restarts halfway and has lost the chunks that it had.
       if (sent === 10) agent = startAgent();
       const reply = agent.pushes.program(body);
       return random.chance(0.2) ? agent.pushes.program(body) : reply;

@@ -70,7 +70,7 @@ export interface SystemConditions {
   readonly meanThinkMs: number;
   readonly clients: number;
   readonly maxContainers: number;
-  /** Maximum size of a watch message; larger revisions are split into parts. */
+  /** Maximum size of a watch message; larger revisions are split into chunks. */
   readonly watchCharacters: number;
   readonly managers: ReplicaConditions;
 }

@@ -41,30 +41,33 @@ export type PlantedSystemFault = (typeof plantedSystemFaults | typeof plantedTun
 
 export function alterRegistry(
   planted: PlantedSystemFault | null,
-  parts: RegistryAlterations,
+  dependencies: RegistryAlterations,
   committed: CommittedHistory,
 ): RegistryAlterations {
   switch (planted) {
     case 'registry-not-fenced':
-      return { ...parts, store: comparing(parts.store, ({ key }) => !key.startsWith(keys.actors)) };
+      return {
+        ...dependencies,
+        store: comparing(dependencies.store, ({ key }) => !key.startsWith(keys.actors)),
+      };
     case 'suspended-forgotten':
-      return { ...parts, store: forgetting(parts.store, endpointKeys(committed)) };
+      return { ...dependencies, store: forgetting(dependencies.store, endpointKeys(committed)) };
     case 'encrypted-at-once':
       return rewriting(
-        parts,
+        dependencies,
         '"encryptionStage":"moving"',
         '"encryptedSince":{"at":1,"revision":1}',
       );
     case 'old-key-withdrawn-at-once':
-      return rewriting(parts, /(?<="keys":\[)\{[^}]*\},/, '');
+      return rewriting(dependencies, /(?<="keys":\[)\{[^}]*\},/, '');
     case 'shares-for-all':
-      return { ...parts, program: sendingAllNetworks(parts.program, committed) };
+      return { ...dependencies, program: sendingAllNetworks(dependencies.program, committed) };
     case 'sent-is-acknowledged':
       return {
-        ...parts,
+        ...dependencies,
         program: (host, request) => {
           const { revision, digest } = request;
-          void parts.program(host, request).catch(() => undefined);
+          void dependencies.program(host, request).catch(() => undefined);
           const faults: [] = [];
           return Promise.resolve({
             host,
@@ -77,7 +80,7 @@ export function alterRegistry(
         },
       };
     default:
-      return parts;
+      return dependencies;
   }
 }
 
@@ -111,14 +114,14 @@ function sendingAllNetworks(program: Program, { state }: CommittedHistory): Prog
   };
 }
 
-function rewriting(parts: RegistryAlterations, text: string | RegExp, by: string) {
-  const store = altered(parts.store, ({ success = [], ...request }) => ({
+function rewriting(dependencies: RegistryAlterations, text: string | RegExp, by: string) {
+  const store = altered(dependencies.store, ({ success = [], ...request }) => ({
     ...request,
     success: success.map((each) =>
       each.type === 'put' ? { ...each, value: each.value.replace(text, by) } : each,
     ),
   }));
-  return { ...parts, store };
+  return { ...dependencies, store };
 }
 
 function comparing(store: Store, isKept: (compare: Compare) => boolean): Store {

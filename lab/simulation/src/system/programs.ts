@@ -16,7 +16,7 @@ import { RegistryReplica } from './registry-replica';
 import { Service } from './service';
 import type { StoreCluster } from './store-cluster';
 
-/** Small, so that even shares with a few endpoints are sent in parts. */
+/** Small, so that even shares with a few endpoints are sent in chunks. */
 const smallPushBytes = 3_072;
 
 export interface ProgramsWorld {
@@ -73,7 +73,7 @@ export class Programs {
       ttlMs: conditions.registryTtlMs,
       holdDownMs: conditions.holdDownMs,
       isSweeping: planted !== 'sweep-off',
-      alter: (parts) => alterRegistry(planted, parts, committed),
+      alter: (dependencies) => alterRegistry(planted, dependencies, committed),
       // An answer counts only if the replica can still send it.
       onAttached: (answer) => {
         if (nats.isReachableFrom(place.name)) onAttached(answer);

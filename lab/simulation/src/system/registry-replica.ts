@@ -44,8 +44,8 @@ export interface RegistryOptions {
   readonly random: Random;
   readonly ttlMs: number;
   readonly holdDownMs: number;
-  /** Lets planted faults change parts. */
-  readonly alter: (parts: RegistryAlterations) => RegistryAlterations;
+  /** Lets planted faults change dependencies. */
+  readonly alter: (dependencies: RegistryAlterations) => RegistryAlterations;
   /** False for the planted fault `sweep-off`. */
   readonly isSweeping: boolean;
   /** Called right before an attach is answered. */
@@ -72,8 +72,8 @@ export class RegistryReplica {
 
   constructor(private readonly options: RegistryOptions) {
     const { store, time, name: replicaId, ttlMs } = options;
-    const parts = { store, time, logger: silentLogger };
-    const view = new FreshView(parts);
+    const dependencies = { store, time, logger: silentLogger };
+    const view = new FreshView(dependencies);
     this.view = view;
     this.transport = new ServiceTransport(options.messenger);
     const controllers = [
@@ -83,7 +83,7 @@ export class RegistryReplica {
     serveControllers(this.transport, controllers, (handle, contract) =>
       this.observe(handle, contract),
     );
-    this.follower = new StoreFollower(parts, {
+    this.follower = new StoreFollower(dependencies, {
       onState: (revision, kvs) => view.reset(revision, kvs),
       onEvents: (revisions) => view.advance(revisions),
       onProgress: (revision) => view.progress(revision),
@@ -91,7 +91,7 @@ export class RegistryReplica {
       onGap: () => undefined,
     });
     this.activeReplica = new ActiveReplica({
-      ...parts,
+      ...dependencies,
       replicaId,
       ttlMs,
       view,
@@ -134,8 +134,8 @@ export class RegistryReplica {
     );
     this.current.domain = domain;
     // Not started: simulated managers are set up by hand, so there is no list of them.
-    const parts = { store, view, fence, time, logger: silentLogger };
-    this.current.managers = new Managers({ ...parts, consensus: undefined });
+    const dependencies = { store, view, fence, time, logger: silentLogger };
+    this.current.managers = new Managers({ ...dependencies, consensus: undefined });
     this.isServing = true;
     const end = startDomain(domain);
     if (!options.isSweeping) domain.addressRelease.stop();

@@ -19,7 +19,7 @@ import { replyOrThrow } from '@skein/store';
 import type { Store } from '@skein/store-client';
 import { elapsed, type Time } from '@skein/basics';
 import { NetworkActor, type NetworkAnswer, type NetworkMessage } from './network-actor';
-import { sendInParts, unlessRestored } from './network-services';
+import { sendInBatches, unlessRestored } from './network-services';
 
 export interface AddressRouterOptions {
   readonly store: Store;
@@ -134,7 +134,7 @@ export class AddressRouter {
   async settleServices(network: string, context: RequestContext): Promise<void> {
     const { time, logger } = this.options;
     const common = { cause: causeOf(context, time), conditions: [unlessRestored] };
-    await sendInParts({ kind: 'settleServices', ...common }, (command) =>
+    await sendInBatches({ kind: 'settleServices', ...common }, (command) =>
       this.command({ network, command }, context),
     ).catch((thrown: unknown) => {
       logger.warn({ network, error: String(thrown) }, 'failed to update the addresses of services');

@@ -3,4 +3,4 @@
 export { AddressRouter } from './address-router';
 export { callOptions, NetworkCatalog } from './network-catalog';
 export { addSubnet, changeNetwork } from './network-changes';
-export { addressesOfEachService, sendInParts, unlessRestored } from './network-services';
+export { addressesOfEachService, sendInBatches, unlessRestored } from './network-services';

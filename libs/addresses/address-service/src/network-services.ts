@@ -33,7 +33,7 @@ export async function demandRoomForServices(
 }
 
 /** Sends the command until all of its services are done. */
-export async function sendInParts(
+export async function sendInBatches(
   command: ServicesCommand,
   send: (command: NetworkCommand) => Promise<ReplyOf<typeof commandContract>>,
 ): Promise<void> {

@@ -63,9 +63,9 @@ describe('an encrypted log', () => {
     expect(filesWithSecret(directory)).toEqual([]);
     const again = await open(key);
     expect(texts(again)).toEqual([`${secret}!`]);
-    const parts: Uint8Array[] = [];
-    await again.open.loadSnapshot((bytes) => parts.push(bytes));
-    expect(Buffer.concat(parts).equals(secrets())).toBe(true);
+    const chunks: Uint8Array[] = [];
+    await again.open.loadSnapshot((bytes) => chunks.push(bytes));
+    expect(Buffer.concat(chunks).equals(secrets())).toBe(true);
     await again.close();
   });
 
@@ -172,9 +172,9 @@ describe('a replica’s directory', () => {
       snapshot: headerAt(40, 3),
       entries: [],
     });
-    const parts: Uint8Array[] = [];
-    await log.open.loadSnapshot((bytes) => parts.push(bytes));
-    expect(Buffer.concat(parts)).toHaveLength(2 * secrets().length);
+    const chunks: Uint8Array[] = [];
+    await log.open.loadSnapshot((bytes) => chunks.push(bytes));
+    expect(Buffer.concat(chunks)).toHaveLength(2 * secrets().length);
     await log.write(logWrite([entry(41, 4)]));
     await log.close();
   });

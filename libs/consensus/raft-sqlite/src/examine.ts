@@ -125,9 +125,9 @@ function chunkFault(table: SnapshotTable, row: SnapshotRow): string | null {
   let crc = 0;
   try {
     while (at < row.size) {
-      const part = table.part(row, at, crc);
-      at += part.data.length;
-      crc = part.crc;
+      const chunk = table.chunk(row, at, crc);
+      at += chunk.data.length;
+      crc = chunk.crc;
     }
   } catch (thrown) {
     return faultOf(thrown);
@@ -147,7 +147,7 @@ interface Chain {
 /** The entries after the anchor, up to the first that doesn't match. */
 function readEntries({ connection, keyring, anchor, faults }: Chain) {
   const entries: PackedEntry[] = [];
-  const parts: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   let from = 0;
   let end = anchor;
   try {
@@ -165,7 +165,7 @@ function readEntries({ connection, keyring, anchor, faults }: Chain) {
         faults.push(`entry ${end.index + 1} is missing or damaged`);
         break;
       }
-      parts.push(data);
+      chunks.push(data);
       entries.push({ index, term, kind, from, length: data.length });
       from += data.length;
       end = { index, crc, written };
@@ -173,15 +173,15 @@ function readEntries({ connection, keyring, anchor, faults }: Chain) {
   } catch (thrown) {
     faults.push(faultAfter(faults, thrown));
   }
-  return { entries, bytes: joined(parts, from), end };
+  return { entries, bytes: joined(chunks, from), end };
 }
 
-function joined(parts: readonly Uint8Array[], length: number): Uint8Array<ArrayBuffer> {
+function joined(chunks: readonly Uint8Array[], length: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(length);
   let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
+  for (const chunk of chunks) {
+    bytes.set(chunk, at);
+    at += chunk.length;
   }
   return bytes;
 }

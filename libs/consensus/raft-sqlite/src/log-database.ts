@@ -15,7 +15,7 @@ import {
   headerOf,
   SnapshotTable,
   stages,
-  type SnapshotPart,
+  type SnapshotChunk,
   type SnapshotRow,
 } from './snapshot-table';
 import { hardStateColumns, stateWriter, type StateRow } from './state-row';
@@ -32,7 +32,7 @@ const vacuumSlicePages = 256;
 /** Free pages are reused. The file is shortened only if it has more free pages than this, and more than used ones. */
 const keptFreePages = 4_096;
 
-export interface LogParts {
+export interface LogDatabaseOptions {
   readonly directory: string;
   readonly connection: Connection;
   readonly keyring: Keyring;
@@ -55,7 +55,7 @@ export interface SnapshotHandle {
   readonly size: number;
 }
 
-/** A part of a snapshot during a transfer. The one that ends at `size` is the last. */
+/** A chunk of a snapshot during a transfer. The one that ends at `size` is the last. */
 export interface SnapshotRead {
   readonly header: SnapshotHeader;
   readonly offset: number;
@@ -83,17 +83,17 @@ export class LogDatabase {
 
   /** Takes the contents found in the file, which must be free of faults. */
   constructor(
-    private readonly parts: LogParts,
+    private readonly options: LogDatabaseOptions,
     found: Pick<Found, 'anchor' | 'end' | 'sequence'> & { readonly state: StateRow },
   ) {
-    const { connection, keyring } = parts;
+    const { connection, keyring } = options;
     this.statements = prepare(connection);
     this.writeState = stateWriter(connection);
     this.entries = new EntryTable(connection, keyring, found.anchor, found.end);
     this.snapshots = new SnapshotTable(connection, keyring);
     this.hardState = found.state;
     this.sequence = found.sequence;
-    this.identity = parts.identity;
+    this.identity = options.identity;
   }
 
   /**
@@ -122,9 +122,9 @@ export class LogDatabase {
    */
   checkpointIfDue(): boolean {
     if (this.uncheckpointedBytes < checkpointBytes) return false;
-    this.parts.connection.pragma('wal_checkpoint(PASSIVE)');
+    this.options.connection.pragma('wal_checkpoint(PASSIVE)');
     this.uncheckpointedBytes = 0;
-    assertDurability(this.parts.connection);
+    assertDurability(this.options.connection);
     return true;
   }
 
@@ -146,7 +146,7 @@ export class LogDatabase {
   vacuumSlice(): boolean {
     const { pages, free } = this.pageCounts();
     if (free <= Math.max(keptFreePages, pages - free)) return false;
-    this.parts.connection.pragma(`incremental_vacuum(${vacuumSlicePages})`);
+    this.options.connection.pragma(`incremental_vacuum(${vacuumSlicePages})`);
     this.uncheckpointedBytes += vacuumSlicePages * frameBytes;
     // Files of the first schema can't be shortened, but their free pages are reused.
     return this.pageCounts().free < free;
@@ -237,8 +237,8 @@ export class LogDatabase {
     return row === undefined ? null : { number: row.number, header: headerOf(row), size: row.size };
   }
 
-  readPart(number: number, at: number, previousCrc: number): SnapshotPart {
-    return this.snapshots.part(this.rowOf(number), at, previousCrc);
+  readChunk(number: number, at: number, previousCrc: number): SnapshotChunk {
+    return this.snapshots.chunk(this.rowOf(number), at, previousCrc);
   }
 
   /**
@@ -279,19 +279,19 @@ export class LogDatabase {
   }
 
   rotateDataKey(): void {
-    this.parts.keyring.rotate();
+    this.options.keyring.rotate();
     this.putIdentity({});
     this.dropUnusedKeys();
   }
 
   changeKey(kek: Uint8Array): void {
-    this.parts.keyring.changeKek(kek);
+    this.options.keyring.changeKek(kek);
     this.putIdentity({});
   }
 
   close(): void {
-    this.parts.connection.close();
-    this.parts.mark.close();
+    this.options.connection.close();
+    this.options.mark.close();
   }
 
   private transaction(act: (sequence: number) => void): void {
@@ -301,14 +301,14 @@ export class LogDatabase {
       act(sequence);
       this.statements.commit.run();
     } catch (thrown) {
-      if (this.parts.connection.isTransaction) this.statements.rollback.run();
+      if (this.options.connection.isTransaction) this.statements.rollback.run();
       throw thrown;
     }
     this.sequence = sequence;
     const { index, crc, written } = this.entries.end;
     // A transaction that stored no number can't be verified later, so the mark stays.
     if (this.stateWritten === sequence || written === sequence) {
-      this.parts.mark.write({ sequence, lastIndex: index, lastCrc: crc });
+      this.options.mark.write({ sequence, lastIndex: index, lastCrc: crc });
     }
   }
 
@@ -382,7 +382,7 @@ export class LogDatabase {
   }
 
   private dropUnusedKeys(): void {
-    const { keyring } = this.parts;
+    const { keyring } = this.options;
     const old = keyring.ids.filter((id) => id !== keyring.current);
     const unused = old.filter((id) => !this.entries.holdsKey(id) && !this.snapshots.holdsKey(id));
     if (unused.length === 0) return;
@@ -393,14 +393,14 @@ export class LogDatabase {
   /** Write the file first: it must contain each data key before a row uses it, even if one copy is lost. */
   private putIdentity(change: Partial<Identity>): void {
     const generation = this.identity.generation + 1;
-    const keys = this.parts.keyring.wrapped();
+    const keys = this.options.keyring.wrapped();
     this.identity = { ...this.identity, ...change, keys, generation };
-    writeSidecar(this.parts.directory, this.identity);
+    writeSidecar(this.options.directory, this.identity);
     this.statements.putIdentity.run(encodeIdentity(this.identity));
   }
 
   private pageCounts() {
-    const read = (name: string) => this.parts.connection.pragma(name, { simple: true }) as number;
+    const read = (name: string) => this.options.connection.pragma(name, { simple: true }) as number;
     const pageBytes = read('page_size');
     return { pages: read('page_count'), free: read('freelist_count'), pageBytes };
   }

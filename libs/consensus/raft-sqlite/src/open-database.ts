@@ -159,12 +159,12 @@ class Opening {
     return examine(connection, this.unlocked().keyring, mark);
   }
 
-  private opened(parts: {
+  private opened(dependencies: {
     connection: Connection;
     mark: CommitMark;
     found: Found & { state: StateRow };
   }): OpenedLog {
-    const { connection, mark, found } = parts;
+    const { connection, mark, found } = dependencies;
     const { directory } = this.location;
     const { identity, keyring } = this.unlocked();
     const current = this.settleIdentity(connection, identity, keyring);

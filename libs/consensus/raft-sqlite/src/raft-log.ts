@@ -124,8 +124,9 @@ export class RaftLog {
   }
 
   /**
-   * Reads a part of a snapshot to send: the one in `resume` from its offset if it still exists, otherwise the newest
-   * from its start. Null if there is none. Rejects with `snapshot_damaged` if the disk has lost it.
+   * Reads a chunk of a snapshot to send: the one in `resume` from its offset if it still exists,
+   * otherwise the newest from its start. Null if there is none. Rejects with `snapshot_damaged` if
+   * the disk has lost it.
    */
   async readSnapshot(resume: ResumePoint | null, maxBytes: number): Promise<SnapshotPiece | null> {
     const read = await this.slice('readSnapshot', [resume, maxBytes]);
@@ -133,8 +134,8 @@ export class RaftLog {
   }
 
   /**
-   * Stores a received part if it is the next one and matches `crc`, if given. When it is durable, resolves to the
-   * next offset needed: `size` if the snapshot is complete, 0 to start over.
+   * Stores a received chunk if it is the next one and matches `crc`, if given. When it is durable,
+   * resolves to the next offset needed: `size` if the snapshot is complete, 0 to start over.
    */
   storeChunk(
     header: SnapshotHeader,
@@ -144,7 +145,7 @@ export class RaftLog {
     crc?: number,
   ): Promise<number> {
     const isWhole = crc === undefined || crc32(data) === crc;
-    // A refused part is passed on as an empty one, which only returns the next offset needed.
+    // A refused chunk is passed on as an empty one, which only returns the next offset needed.
     const own = new Uint8Array(isWhole ? data : []);
     const from = isWhole ? offset : size;
     return this.inLane(() =>
@@ -263,10 +264,10 @@ export class RaftLog {
     let at = 0;
     let crc = 0;
     while (at < size) {
-      const part = await this.slice('readPart', [number, at, crc]);
-      push(part.data);
-      at += part.data.length;
-      crc = part.crc;
+      const chunk = await this.slice('readChunk', [number, at, crc]);
+      push(chunk.data);
+      at += chunk.data.length;
+      crc = chunk.crc;
     }
     return crc;
   }

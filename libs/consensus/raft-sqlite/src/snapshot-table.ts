@@ -36,7 +36,7 @@ export interface ChunkRow {
   readonly data: Uint8Array;
 }
 
-export interface SnapshotPart {
+export interface SnapshotChunk {
   readonly data: Uint8Array;
   /** The chunk's checksum, including the previous ones. Pass it back for the next chunk. */
   readonly crc: number;
@@ -165,7 +165,7 @@ export class SnapshotTable {
   }
 
   /** The chunk at `at`. Throws `snapshot_damaged` unless it is intact and follows `previous`. */
-  part(row: SnapshotRow, at: number, previous: number): SnapshotPart {
+  chunk(row: SnapshotRow, at: number, previous: number): SnapshotChunk {
     const place = chunkPlace(row.number, at);
     const chunk = this.statements.chunkAt.get(place) as ChunkRow | undefined;
     const data = chunk === undefined ? null : openChunk(this.keyring, row, chunk, previous);

@@ -14,9 +14,9 @@ import {
 } from './written-log';
 
 async function bytesOf(log: OpenLog): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  await log.loadSnapshot((bytes) => parts.push(bytes));
-  return Buffer.concat(parts);
+  const chunks: Uint8Array[] = [];
+  await log.loadSnapshot((bytes) => chunks.push(bytes));
+  return Buffer.concat(chunks);
 }
 
 /** Stores a snapshot in pieces, as a follower receives it from a leader. */
@@ -161,7 +161,7 @@ export function snapshotContract(name: string, openIn: OpenLogIn): void {
       const bytes = snapshotBytes(50);
       await receive(log.open, headerAt(50, 3), bytes);
       const pushed: Uint8Array[] = [];
-      await log.open.install(headerAt(50, 3), false, (part) => pushed.push(part));
+      await log.open.install(headerAt(50, 3), false, (chunk) => pushed.push(chunk));
       expect(Buffer.concat(pushed).equals(bytes)).toBe(true);
       const { restored } = await openCopy();
       expect(restored.snapshot).toEqual(headerAt(50, 3));

@@ -28,7 +28,7 @@ import {
 } from '@skein/store';
 import type { MemberChange, MembersReply } from './members';
 import type { LeaseTime, LeaderTasks } from './leader-tasks';
-import { partsOf, type Parts } from './parts';
+import { componentsOf, type Components } from './components';
 import type { Proposals } from './proposals';
 import type { Confirmation, ReadLevel, ReadRounds } from './read-rounds';
 import {
@@ -59,7 +59,7 @@ export class ReplicaCore {
   private readonly proposals: Proposals;
   private readonly reads: ReadRounds;
   private readonly leaderTasks: LeaderTasks;
-  private readonly parts: Parts;
+  private readonly components: Components;
   private current: Store;
   private isDeferred = false;
   private isLeader = false;
@@ -82,7 +82,7 @@ export class ReplicaCore {
     // Until all entries known to be committed are applied again after a restart, the state may be older than what was
     // already read.
     const replayTo = restored.hardState.commit;
-    this.parts = partsOf(
+    this.components = componentsOf(
       {
         settings,
         ports,
@@ -97,7 +97,11 @@ export class ReplicaCore {
       },
       restored,
     );
-    ({ proposals: this.proposals, reads: this.reads, leaderTasks: this.leaderTasks } = this.parts);
+    ({
+      proposals: this.proposals,
+      reads: this.reads,
+      leaderTasks: this.leaderTasks,
+    } = this.components);
   }
 
   /** The current state. Replaced when a snapshot is installed. */
@@ -111,16 +115,16 @@ export class ReplicaCore {
 
   /** This replica believes that it was removed. It starts no election. */
   get isRemoved(): boolean {
-    return this.parts.contacts.isRemoved;
+    return this.components.contacts.isRemoved;
   }
 
   /** This replica leads, and no client has read or written lately. Its ticks may then be rare. */
   get isIdle(): boolean {
-    return this.parts.rest.isAnnounced;
+    return this.components.rest.isAnnounced;
   }
 
   get snapshotIndex(): number {
-    return this.parts.snapshots.index;
+    return this.components.snapshots.index;
   }
 
   /** Writes that have not been answered. Zero before a clean shutdown. */
@@ -134,12 +138,12 @@ export class ReplicaCore {
 
   /** On the leader: a member's last report about itself. */
   reportOf(member: NodeId): MemberReport | undefined {
-    return member === this.settings.id ? this.ownReport() : this.parts.reports.of(member);
+    return member === this.settings.id ? this.ownReport() : this.components.reports.of(member);
   }
 
   /** Members heard from within the last `withinMs`, including this one. */
   heardWithin(withinMs: number): NodeId[] {
-    return this.parts.contacts.heardWithin(withinMs);
+    return this.components.contacts.heardWithin(withinMs);
   }
 
   /** Malformed requests are refused here and never reach the log. */
@@ -150,14 +154,14 @@ export class ReplicaCore {
     if (userChanges.has(request.type) && this.current.quotaBytes === pausedQuotaBytes) {
       return answer(paused);
     }
-    this.parts.rest.busy();
+    this.components.rest.busy();
     this.proposals.submit(request, answer);
   }
 
   /** Answers when `store` may be read at this level, on any replica. Read it inside the callback. */
   read(level: ReadLevel, options: ReadOptions, answer: Answer<Confirmation>): void {
     if (this.loop.hasEnded) return answer(takesNoPart);
-    this.parts.rest.busy();
+    this.components.rest.busy();
     this.reads.at(level, options.maxStalenessMs ?? 0, answer);
   }
 
@@ -185,16 +189,16 @@ export class ReplicaCore {
 
   /** One change at a time. Answers when the change is committed and in force. */
   changeMembers(change: MemberChange, answer: Answer<MembersReply>): void {
-    this.parts.rest.busy();
-    this.parts.members.change(change, answer);
+    this.components.rest.busy();
+    this.components.members.change(change, answer);
   }
 
   /** Transfers leadership to `to`, or to the most up-to-date voter. Answers when another replica leads. */
   transfer(to: NodeId | null, answer: Answer<TransferReply>): void {
     this.transferOutcome = null;
-    this.parts.rest.busy();
+    this.components.rest.busy();
     this.input({ kind: 'transferLeadership', to });
-    this.parts.transfers.started(this.transferOutcome, to, this.ports.clock.nowMs(), answer);
+    this.components.transfers.started(this.transferOutcome, to, this.ports.clock.nowMs(), answer);
   }
 
   /**
@@ -232,10 +236,10 @@ export class ReplicaCore {
 
   receive(message: RaftMessage): void {
     const nowMs = this.ports.clock.nowMs();
-    this.parts.contacts.heard(message);
-    this.parts.patience.heard(message, nowMs);
+    this.components.contacts.heard(message);
+    this.components.patience.heard(message, nowMs);
     this.input({ kind: 'receive', message, nowMs });
-    const restUntilMs = this.parts.rest.received(message);
+    const restUntilMs = this.components.rest.received(message);
     if (restUntilMs === undefined) return;
     // Rests may follow each other without a tick in between. Raft's tick would make a leader send a
     // heartbeat again.
@@ -246,9 +250,9 @@ export class ReplicaCore {
 
   heard(notice: ReplicaNotice): void {
     if (this.loop.hasEnded) return;
-    if (notice.kind === 'standing') this.parts.reports.heard(notice, this.ports.clock.nowMs());
+    if (notice.kind === 'standing') this.components.reports.heard(notice, this.ports.clock.nowMs());
     else if (notice.kind === 'removed') {
-      this.loop.guard(() => this.parts.contacts.toldRemoved(notice.index));
+      this.loop.guard(() => this.components.contacts.toldRemoved(notice.index));
     }
   }
 
@@ -256,13 +260,13 @@ export class ReplicaCore {
    * Responses to LogPort.saveSnapshot. `readSnapshot` may find that the disk has lost part of the newest snapshot.
    */
   snapshotSaved(header: SnapshotHeader, bytes: number): void {
-    this.loop.guard(() => this.parts.snapshots.saved(header, bytes));
+    this.loop.guard(() => this.components.snapshots.saved(header, bytes));
   }
   snapshotFailed(header: SnapshotHeader, reason: string): void {
-    this.loop.guard(() => this.parts.snapshots.failed(header, reason));
+    this.loop.guard(() => this.components.snapshots.failed(header, reason));
   }
   snapshotDamaged(): void {
-    this.loop.guard(() => this.parts.snapshots.damaged());
+    this.loop.guard(() => this.components.snapshots.damaged());
   }
 
   /** A response to LogPort.install: log and snapshot are durable, and `store` is the state at `header.index`. */
@@ -272,7 +276,7 @@ export class ReplicaCore {
       this.isInstalling = false;
       this.current = store;
       demandProtocol(store, this.settings);
-      this.parts.snapshots.installed(header);
+      this.components.snapshots.installed(header);
       this.proposals.giveUp(index);
       this.listener?.storeReplaced(store, header);
       this.listener?.said({ kind: 'snapshotInstalled', index, term });
@@ -290,14 +294,14 @@ export class ReplicaCore {
   /** Call at regular intervals. `outstandingWriteMs`: age of the oldest unfinished log write, or 0. `lateMs`: how late this call is. */
   tick(outstandingWriteMs: number, lateMs = 0): void {
     const nowMs = this.ports.clock.nowMs();
-    this.parts.patience.tick(nowMs, lateMs, outstandingWriteMs);
-    const { factor, electionFactor: patience } = this.parts.patience;
+    this.components.patience.tick(nowMs, lateMs, outstandingWriteMs);
+    const { factor, electionFactor: patience } = this.components.patience;
     if (outstandingWriteMs > this.settings.diskStallMs * factor)
       this.input({ kind: 'diskStalled' });
     // A replica that catches up can wrongly believe that it was removed. Without ticks it would
     // take its last leader for alive, and refuse its vote for ever.
     this.input({ kind: 'tick', nowMs, patience, isPassive: this.isRemoved });
-    const restUntilMs = this.parts.rest.ticked();
+    const restUntilMs = this.components.rest.ticked();
     this.loop.guard(() => this.everyTick(nowMs));
     if (restUntilMs !== undefined) this.beginRest(restUntilMs);
   }
@@ -311,7 +315,7 @@ export class ReplicaCore {
   }
 
   input(input: RaftInput): void {
-    if (input.kind === 'unreachable') this.parts.patience.gone(input.peer);
+    if (input.kind === 'unreachable') this.components.patience.gone(input.peer);
     this.loop.input(input);
   }
 
@@ -324,18 +328,18 @@ export class ReplicaCore {
   private beginRest(untilMs: number): void {
     // The last tick may have given the leader work.
     if (this.isLeader && !this.isIdle) return;
-    this.parts.rest.begin(Math.min(untilMs, this.leaderTasks.dueAtMs));
+    this.components.rest.begin(Math.min(untilMs, this.leaderTasks.dueAtMs));
   }
 
   private everyTick(nowMs: number): void {
     this.proposals.tick(nowMs);
-    this.parts.transfers.tick(nowMs);
-    this.parts.snapshots.tick(this.isInstalling);
-    this.parts.contacts.tick(nowMs);
-    this.parts.members.tick(nowMs, this.leaderTasks.isLeading);
+    this.components.transfers.tick(nowMs);
+    this.components.snapshots.tick(this.isInstalling);
+    this.components.contacts.tick(nowMs);
+    this.components.members.tick(nowMs, this.leaderTasks.isLeading);
     if (this.leaderTasks.isLeading) {
       this.leaderTasks.tick(nowMs);
-      this.parts.reports.tick(nowMs);
+      this.components.reports.tick(nowMs);
     }
     this.listener?.tick(nowMs);
   }
@@ -344,7 +348,7 @@ export class ReplicaCore {
     const { ports } = this;
     if (effects.append !== null) ports.log.write(effects.append);
     for (const { to, message } of effects.send) {
-      ports.send({ to, message: this.parts.rest.announce(to, message) });
+      ports.send({ to, message: this.components.rest.announce(to, message) });
     }
     if (effects.transfer !== null) this.transferOutcome = effects.transfer;
     for (const trace of effects.trace) this.trace(trace);
@@ -361,21 +365,21 @@ export class ReplicaCore {
     const id = outcome.id ?? 0;
     if (id >= 0) this.proposals.settled(outcome);
     else if (id === forcedId) this.forced = outcome;
-    else this.parts.members.settled(outcome);
+    else this.components.members.settled(outcome);
   }
 
   private trace(trace: RaftTrace): void {
     this.ports.trace(trace);
     if (trace.kind === 'recoveryEnded') this.listener?.said({ kind: 'recovered' });
-    if (trace.kind === 'campaignStarted') this.parts.rest.end();
+    if (trace.kind === 'campaignStarted') this.components.rest.end();
     if (trace.kind !== 'roleChanged') return;
-    this.parts.rest.end();
+    this.components.rest.end();
     const wasLeader = this.isLeader;
     // In a forced recovery, a leader goes from one term to the next without another role.
     const isNewTerm = trace.term !== this.term;
     this.isLeader = trace.role === 'leader';
     this.term = trace.term;
-    this.parts.contacts.leaderIs(trace.leader);
+    this.components.contacts.leaderIs(trace.leader);
     this.listener?.roleChanged(this.raft.status());
     if (wasLeader && (!this.isLeader || isNewTerm)) this.leadershipLost();
   }
@@ -387,7 +391,7 @@ export class ReplicaCore {
       if (entry.kind === 'command') this.applyCommand(entry);
       else this.applyOther(entry);
     }
-    this.parts.snapshots.applied(bytes);
+    this.components.snapshots.applied(bytes);
     this.listener?.caughtUp();
     this.reads.applied();
     this.input({ kind: 'applied', index: entries.at(-1)?.index ?? 0 });
@@ -407,21 +411,21 @@ export class ReplicaCore {
     this.current.apply(entry.index, null);
     this.proposals.applied(entry, []);
     if (entry.kind === 'configuration') {
-      this.parts.members.applied(entry);
-      this.parts.contacts.configurationApplied(entry);
+      this.components.members.applied(entry);
+      this.components.contacts.configurationApplied(entry);
     }
     // All entries committed by earlier leaders come before the first entry of this term.
     const isOwnTermOpened = entry.kind === 'noop' && entry.term === this.term && this.isLeader;
     if (!isOwnTermOpened) return;
     this.leaderTasks.start();
-    this.parts.reports.takeOffice();
+    this.components.reports.takeOffice();
     this.listener?.becameLeader(this.term);
   }
 
   private leadershipLost(): void {
     const wasLeading = this.leaderTasks.isLeading;
     this.leaderTasks.stop();
-    this.parts.members.leadershipLost();
+    this.components.members.leadershipLost();
     this.proposals.leadershipLost(this.ports.clock.nowMs());
     if (wasLeading) this.listener?.steppedDown();
   }
@@ -434,9 +438,9 @@ export class ReplicaCore {
       version,
       priority,
       diskLatencyMs: this.ports.log.latencyMs(),
-      snapshotIndex: this.parts.snapshots.index,
+      snapshotIndex: this.components.snapshots.index,
       hashPoints: this.current.hashPoints.slice(-4),
-      restMs: this.parts.rest.acceptedMs,
+      restMs: this.components.rest.acceptedMs,
     };
   }
 }

@@ -54,7 +54,7 @@ export const watchLimits: WatchLimits = {
   charactersPerMessage: 160 * 1024,
 };
 /** JSON bytes of a single event that is larger than the above. */
-const maxPartBytes = 960 * 1024;
+const maxChunkBytes = 960 * 1024;
 /**
  * Subjects that events may be sent to. The leader may publish to any subject, so the client's choice must be checked.
  */
@@ -232,7 +232,7 @@ export class Watches {
         yield tell(watch, nowMs, revisions.at(-1)?.revision ?? 0, { revisions });
         [revisions, characters] = [[], 0];
       }
-      if (size > charactersPerMessage) yield* this.tellInParts(watch, nowMs, entry);
+      if (size > charactersPerMessage) yield* this.tellInChunks(watch, nowMs, entry);
       else {
         revisions.push(entry);
         characters += size;
@@ -243,11 +243,14 @@ export class Watches {
     else if (watch.told < through) yield tell(watch, nowMs, through);
   }
 
-  /** Only the last part advances the client's revision: if it misses a part, it requests the whole revision again. */
-  private *tellInParts(watch: Watch, nowMs: number, entry: RevisionEvents): Generator<Delivery> {
-    const parts = partsOf(entry.events, this.limits.charactersPerMessage);
-    for (const [at, { events, ...rest }] of parts.entries()) {
-      const through = at === parts.length - 1 ? entry.revision : entry.revision - 1;
+  /**
+   * Only the last chunk advances the client's revision: if it misses a chunk, it requests the whole
+   * revision again.
+   */
+  private *tellInChunks(watch: Watch, nowMs: number, entry: RevisionEvents): Generator<Delivery> {
+    const chunks = chunksOf(entry.events, this.limits.charactersPerMessage);
+    for (const [at, { events, ...rest }] of chunks.entries()) {
+      const through = at === chunks.length - 1 ? entry.revision : entry.revision - 1;
       const revisions = [{ ...entry, events }];
       yield tell(watch, nowMs, through, { revisions, part: at + 1, ...rest });
     }
@@ -274,34 +277,37 @@ function tell(
   return { deliver: watch.deliver, message };
 }
 
-interface Part {
+interface Chunk {
   readonly events: StoreEvent[];
-  /** That of the first event of the next part. */
+  /** That of the first event of the next chunk. */
   readonly previous?: KeyValue;
 }
 
-/** Splits events into parts that fit into one message each. An event that is too large follows its previous value. */
-function partsOf(events: readonly StoreEvent[], maxCharacters: number): Part[] {
-  const parts: Part[] = [];
+/**
+ * Splits events into chunks that fit into one message each. An event that is too large follows its
+ * previous value.
+ */
+function chunksOf(events: readonly StoreEvent[], maxCharacters: number): Chunk[] {
+  const chunks: Chunk[] = [];
   let characters = Infinity;
   for (const whole of events) {
     const { previous, ...bare } = whole;
     const isSplit = previous !== undefined && isTooLarge(whole);
-    if (isSplit) parts.push({ events: [], previous });
+    if (isSplit) chunks.push({ events: [], previous });
     const event = isSplit ? bare : whole;
     const size = charactersOf([event]);
     if (isSplit || characters + size > maxCharacters) {
-      parts.push({ events: [] });
+      chunks.push({ events: [] });
       characters = 0;
     }
-    parts.at(-1)?.events.push(event);
+    chunks.at(-1)?.events.push(event);
     characters += size;
   }
-  return parts;
+  return chunks;
 }
 
 /** Measures only events that could be too large: most revisions that are split have many small events. */
 function isTooLarge(event: StoreEvent): boolean {
-  if (charactersOf([event]) * 6 <= maxPartBytes) return false;
-  return Buffer.byteLength(JSON.stringify(event)) > maxPartBytes;
+  if (charactersOf([event]) * 6 <= maxChunkBytes) return false;
+  return Buffer.byteLength(JSON.stringify(event)) > maxChunkBytes;
 }

@@ -10,23 +10,23 @@ import type { Change, KernelObject } from '@skein/kernel';
 import { priorities } from './marks';
 import { serviceMac } from './names';
 import { mainDevice } from './overlay/paths';
-import type { Feature, NetworkPart } from './share';
+import type { Feature, NetworkItem } from './share';
 import { filterChain, sysctlsIn, tableWith } from './tables';
 import { isWatched } from './uplink-plan';
 
 const purpose = 'detour';
 
-export const bridgeNetfilter: Feature = (part) => {
-  if (part.type !== 'network') return [];
-  const isOn = isNeeded(part);
-  const own = { netns: part.netns, purpose };
+export const bridgeNetfilter: Feature = (item) => {
+  if (item.type !== 'network') return [];
+  const isOn = isNeeded(item);
+  const own = { netns: item.netns, purpose };
   return [
     ...sysctlsIn(own, {
       'bridge/bridge-nf-call-iptables': Number(isOn),
       'bridge/bridge-nf-call-ip6tables': Number(isOn),
       'bridge/bridge-nf-call-arptables': 0,
     }),
-    ...(part.network.services === 'vip' ? toBalancer(part, isOn) : []),
+    ...(item.network.services === 'vip' ? toBalancer(item, isOn) : []),
   ];
 };
 
@@ -36,12 +36,12 @@ export function beginsTracking({ object, found }: Change): boolean {
   return isSwitch && object.value === '1' && found !== undefined;
 }
 
-function isNeeded({ network, hasServiceAddresses = false }: NetworkPart): boolean {
+function isNeeded({ network, hasServiceAddresses = false }: NetworkItem): boolean {
   return isWatched(network) || (network.services === 'vip' && hasServiceAddresses);
 }
 
 /** Clients remember the MAC of a deleted service, and the balancer must still refuse them. */
-function toBalancer({ netns, network }: NetworkPart, isOn: boolean): KernelObject[] {
+function toBalancer({ netns, network }: NetworkItem, isOn: boolean): KernelObject[] {
   const own = { netns, purpose: 'balancer' };
   // With this row, the bridge answers for the service addresses as for the endpoints of other
   // hosts. The tunnel has no row for the MAC.

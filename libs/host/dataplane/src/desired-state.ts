@@ -1,5 +1,5 @@
-// Keeps a kernel's wanted objects in step with the host's share. It splits the share into parts, and asks the features only about the
-// parts that were added or removed.
+// Keeps a kernel's wanted objects in step with the host's share. It splits the share into items,
+// and asks the features only about the items that were added or removed.
 
 import { withPrefix } from '@skein/ip';
 import { KernelState, type KernelObject, type MappedAddress, type Opening } from '@skein/kernel';
@@ -21,14 +21,14 @@ import type {
   ItemChange,
   KernelLimits,
   Member,
-  NetworkPart,
+  NetworkItem,
   OverlayEndpoint,
   OverlayNetwork,
   OverlayService,
   OverlaySettings,
   OverlayShare,
   RemoteHost,
-  SharePart,
+  ShareItem,
   TunnelPath,
 } from './share';
 import type { TunnelPlan } from './tunnel/tunnel-plan';
@@ -169,11 +169,11 @@ export class DesiredState {
     for (const object of this.#ofBridge) this.kernel.drop(object);
     this.#ofBridge = [
       ...bridgeGuardObjects(guard, this.#settings.netnsPrefix),
-      ...this.networks.flatMap((part) => {
-        const own = mapped.filter(({ networkId }) => networkId === part.network.id);
+      ...this.networks.flatMap((item) => {
+        const own = mapped.filter(({ networkId }) => networkId === item.network.id);
         if (own.length === 0) return [];
-        const cached = onDevice(part, mappedPortsLink, 'port', this.#settings);
-        return [...mappedPortObjects(part, device, own), ...cached];
+        const cached = onDevice(item, mappedPortsLink, 'port', this.#settings);
+        return [...mappedPortObjects(item, device, own), ...cached];
       }),
     ];
     for (const object of this.#ofBridge) this.kernel.want(object);
@@ -191,14 +191,14 @@ export class DesiredState {
 
   setEgressView(view: EgressView): void {
     if (view === this.#egressView) return;
-    for (const part of this.networks) this.#deriveEgressChoice('drop', part);
+    for (const item of this.networks) this.#deriveEgressChoice('drop', item);
     this.#egressView = view;
-    for (const part of this.networks) this.#deriveEgressChoice('want', part);
+    for (const item of this.networks) this.#deriveEgressChoice('want', item);
   }
 
   /** Returns the outbound connections that a new one would not leave with the same address. */
   reroutedAmong(netns: string, openings: readonly Opening[]): Opening[] {
-    const known = [...this.#networks.values()].find((part) => part.netns === netns);
+    const known = [...this.#networks.values()].find((item) => item.netns === netns);
     if (known === undefined) return [];
     const selectorsOf = new Map(
       [...known.local].flatMap((id) => {
@@ -240,10 +240,10 @@ export class DesiredState {
     );
     if (JSON.stringify(lanDevices) === JSON.stringify(this.#settings.lanDevices)) return;
     const known = [...this.#networks.values()];
-    const parts = known.filter(({ network }) => hasUplink(network)).map(networkPart);
-    for (const part of parts) this.#derive('drop', part, [uplinkHost]);
+    const items = known.filter(({ network }) => hasUplink(network)).map(networkItem);
+    for (const item of items) this.#derive('drop', item, [uplinkHost]);
     this.#settings = { ...this.#settings, lanDevices };
-    for (const part of parts) this.#derive('want', part, [uplinkHost]);
+    for (const item of items) this.#derive('want', item, [uplinkHost]);
   }
 
   /** For a share whose hosts and networks are the same as before. */
@@ -292,9 +292,9 @@ export class DesiredState {
     for (const known of this.#networks.values()) {
       const hasTunnel = usesTunnel(known.network) || known.indirect > 0;
       if (hasTunnel === known.hasTunnel) continue;
-      this.#derive('drop', networkPart(known));
+      this.#derive('drop', networkItem(known));
       known.hasTunnel = hasTunnel;
-      this.#derive('want', networkPart(known));
+      this.#derive('want', networkItem(known));
     }
     this.#tunnel.setNetworks(this.networks.flatMap((each) => (each.hasTunnel ? each.network : [])));
   }
@@ -336,14 +336,14 @@ export class DesiredState {
     this.policies.deriveNetwork(verb, known, this.#settings.self);
     this.#bridgeGuard = undefined;
     this.#isTunnelDue ||= known.hasTunnel;
-    this.#derive(verb, networkPart(known));
+    this.#derive(verb, networkItem(known));
     this.#deriveEgressChoice(verb, known);
     this.#deriveMembers(verb, entryMembers(known.network));
   }
 
-  #deriveEgressChoice(verb: Verb, part: NetworkPart): void {
-    if (!hasEgress(part.network)) return;
-    for (const object of egressChoiceObjects(part, this.#egressView)) this.kernel[verb](object);
+  #deriveEgressChoice(verb: Verb, item: NetworkItem): void {
+    if (!hasEgress(item.network)) return;
+    for (const object of egressChoiceObjects(item, this.#egressView)) this.kernel[verb](object);
   }
 
   #deriveMembers(verb: Verb, members: readonly Member[]): void {
@@ -368,9 +368,9 @@ export class DesiredState {
   #countAddressed(verb: Verb, known: KnownNetwork): void {
     const after = known.addressed + (verb === 'want' ? 1 : -1);
     const isSwitching = known.addressed === 0 || after === 0;
-    if (isSwitching) this.#derive('drop', networkPart(known), [bridgeNetfilter]);
+    if (isSwitching) this.#derive('drop', networkItem(known), [bridgeNetfilter]);
     known.addressed = after;
-    if (isSwitching) this.#derive('want', networkPart(known), [bridgeNetfilter]);
+    if (isSwitching) this.#derive('want', networkItem(known), [bridgeNetfilter]);
   }
 
   #deriveEndpoint(verb: Verb, endpoint: OverlayEndpoint): void {
@@ -400,15 +400,17 @@ export class DesiredState {
     this.#isTunnelDue = true;
   }
 
-  /** Features are pure, so a part that is removed gives the objects that it gave when it was added. */
-  #derive(verb: Verb, part: SharePart, asked = features): void {
+  /**
+   * Features are pure, so an item that is removed gives the objects that it gave when it was added.
+   */
+  #derive(verb: Verb, item: ShareItem, asked = features): void {
     for (const feature of asked) {
-      for (const object of feature(part, this.#settings)) this.kernel[verb](object);
+      for (const object of feature(item, this.#settings)) this.kernel[verb](object);
     }
   }
 }
 
-function networkPart({ network, netns, hasTunnel, addressed }: KnownNetwork): SharePart {
+function networkItem({ network, netns, hasTunnel, addressed }: KnownNetwork): ShareItem {
   const hasServiceAddresses = addressed > 0;
   return { type: 'network', network, netns, hasServiceAddresses, ...(hasTunnel && { hasTunnel }) };
 }

@@ -5,7 +5,7 @@ import type { FastDevice, KernelObject } from '@skein/kernel';
 import { tunnelVxlanName, vethName, vxlanName } from './names';
 import { hasClearDevice, mainDevice } from './overlay/paths';
 import { probePort } from './overlay/probes';
-import type { InNetwork, NetworkPart, OverlayNetwork, OverlaySettings, SharePart } from './share';
+import type { InNetwork, NetworkItem, OverlayNetwork, OverlaySettings, ShareItem } from './share';
 import { countsAllowedFlows, hasUplink, uplinkName } from './uplink-plan';
 import { sysctlsIn } from './tables';
 
@@ -27,9 +27,9 @@ const trackingSettings = {
   'netfilter/nf_conntrack_checksum': 0,
 };
 
-export function fastPath(part: SharePart, settings: OverlaySettings): KernelObject[] {
-  if (part.type === 'local') return onDevice(part, vethName(part.endpoint.id), 'port', settings);
-  return part.type === 'network' ? ofNetwork(part, settings) : [];
+export function fastPath(item: ShareItem, settings: OverlaySettings): KernelObject[] {
+  if (item.type === 'local') return onDevice(item, vethName(item.endpoint.id), 'port', settings);
+  return item.type === 'network' ? ofNetwork(item, settings) : [];
 }
 
 /** The guard of a fenced network closes by itself, and nothing would tell the cache of that. */
@@ -42,16 +42,16 @@ export function mayUseCard(network: OverlayNetwork): boolean {
   return isCached(network, true) && mainDevice(network) === vxlanName && hasUplink(network);
 }
 
-function ofNetwork(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
-  const { netns, network, hasTunnel } = part;
+function ofNetwork(item: NetworkItem, settings: OverlaySettings): KernelObject[] {
+  const { netns, network, hasTunnel } = item;
   if (!isCached(network, settings.hasFastPath)) return [];
   const hasTrials = settings.hasProbes === true && mayUseCard(network);
   return [
     ...sysctlsIn({ netns, purpose: fastPathPurpose }, trackingSettings),
-    ...(hasClearDevice(network) ? onDevice(part, vxlanName, 'clear', settings) : []),
-    ...(hasTunnel ? onDevice(part, tunnelVxlanName, 'tunnel', settings) : []),
-    ...(hasUplink(network) ? onDevice(part, uplinkName, 'uplink', settings) : []),
-    ...(hasTrials ? onDevice(part, probePort, 'port', settings) : []),
+    ...(hasClearDevice(network) ? onDevice(item, vxlanName, 'clear', settings) : []),
+    ...(hasTunnel ? onDevice(item, tunnelVxlanName, 'tunnel', settings) : []),
+    ...(hasUplink(network) ? onDevice(item, uplinkName, 'uplink', settings) : []),
+    ...(hasTrials ? onDevice(item, probePort, 'port', settings) : []),
   ];
 }
 

@@ -78,11 +78,11 @@ export {
   findLimits,
   headerWrites,
   installModules,
-  lackingPart,
+  lackingCapability,
   lackOfModule,
   meansAbsence,
   type Attempt,
-} from './kernel-parts';
+} from './kernel-capabilities';
 export type { OwnKey, PeerKey, PlannedPeer, Slot, TunnelPlan } from './tunnel/tunnel-plan';
 export {
   familyOfAddress,

@@ -12,9 +12,9 @@ const isRouted = (network: OverlayNetwork, self: string): boolean =>
   (network.confined === true && network.internal !== true) ||
   deviceHostOf(network, self) !== undefined;
 
-export const router: Feature = (part, { self }) => {
-  if (part.type !== 'network' || !isRouted(part.network, self)) return [];
-  const own = { netns: part.netns, purpose: 'router' };
+export const router: Feature = (item, { self }) => {
+  if (item.type !== 'network' || !isRouted(item.network, self)) return [];
+  const own = { netns: item.netns, purpose: 'router' };
   return [
     ...sysctlsIn(own, { 'ipv4/ip_forward': 1, 'ipv6/conf/all/forwarding': 1 }),
     // Packets leave by the bridge on which they came, and have sources that it has no route to. A new namespace copies the host's settings.

@@ -2,11 +2,11 @@ import { expect, it } from '@jest/globals';
 import type { Change } from '@skein/kernel';
 import { features } from './features';
 import { sampleChanges, sampleSettings, sampleShare, sampleTables } from './sample-host';
-import type { SharePart } from './share';
+import type { ShareItem } from './share';
 import { trials, trialSteps } from './trials';
 
 it('uses every feature, so that no rules go unchecked', () => {
-  const parts = sampleShare.networks.flatMap((network): SharePart[] => {
+  const items = sampleShare.networks.flatMap((network): ShareItem[] => {
     const place = { network, netns: 'sample' };
     return [
       { type: 'network', ...place },
@@ -18,7 +18,7 @@ it('uses every feature, so that no rules go unchecked', () => {
   });
   const settings = { ...sampleSettings, hasFastPath: true };
   const unused = features.filter((feature) =>
-    parts.every((part) => feature(part, settings).length === 0),
+    items.every((item) => feature(item, settings).length === 0),
   );
   expect(unused).toEqual([]);
   expect(sampleTables().map(({ table }) => table)).toContain('ip skein-relay');

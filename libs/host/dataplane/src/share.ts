@@ -1,4 +1,5 @@
-// What the features are derived from: a host's share, one part at a time, so that a change of the share costs only its own parts.
+// What the features are derived from: a host's share, one item at a time, so that a change of the
+// share costs only its own items.
 
 import type { Family, KernelObject, LanDevice } from '@skein/kernel';
 import type {
@@ -155,12 +156,12 @@ export interface ToHost extends InNetwork {
   readonly host: RemoteHost;
 }
 
-export interface HostedNetwork extends NetworkPart {
+export interface HostedNetwork extends NetworkItem {
   /** Ids of this host's endpoints that have a port. */
   readonly local: ReadonlySet<string>;
 }
 
-export interface NetworkPart extends InNetwork {
+export interface NetworkItem extends InNetwork {
   /** It has a device in the tunnel: it is encrypted, or a member has no direct path. */
   readonly hasTunnel?: boolean;
   /**
@@ -170,10 +171,10 @@ export interface NetworkPart extends InNetwork {
 }
 
 /** VTEPs are in canonical text. */
-export type SharePart =
+export type ShareItem =
   /** This host, while it has networks. */
   | { readonly type: 'host'; readonly vnis: readonly number[] }
-  | (NetworkPart & { readonly type: 'network' })
+  | (NetworkItem & { readonly type: 'network' })
   /** Another host that has endpoints in the network, or publishes one of its ports. */
   | (ToHost & { readonly type: 'member' })
   /** An endpoint of this host that has a sandbox, or an engine that connects it to one. */
@@ -187,8 +188,8 @@ export interface ItemChange<Item> {
   readonly after: Item | undefined;
 }
 
-/** Pure. Several parts may return the same object; it then exists while one of them does. */
-export type Feature = (part: SharePart, settings: OverlaySettings) => KernelObject[];
+/** Pure. Several items may return the same object; it then exists while one of them does. */
+export type Feature = (item: ShareItem, settings: OverlaySettings) => KernelObject[];
 
 /** Whether an endpoint of this host needs anything in the kernel. */
 export function hasPort({ sandbox, engine }: OverlayEndpoint): boolean {

@@ -31,7 +31,7 @@ export function split(prefixed: string): [ip: string, length: number] {
   return [ip, Number(length)];
 }
 
-function addressParts(index: number, address: string): Buffer[] {
+function addressBuffers(index: number, address: string): Buffer[] {
   const [ip, length] = split(address);
   const family = familyOf(ip);
   const flags = family === AF.INET6 ? IFA_F_NODAD : 0;
@@ -44,17 +44,17 @@ export function putAddress(index: number, address: string): Request {
   return {
     type: RTM.NEWADDR,
     flags,
-    parts: addressParts(index, address),
+    buffers: addressBuffers(index, address),
     label: `addr replace ${address}`,
   };
 }
 
 export function deleteAddress(index: number, address: string): Request {
   const tolerates = [EADDRNOTAVAIL, ENODEV];
-  return { type: RTM.DELADDR, parts: addressParts(index, address), tolerates };
+  return { type: RTM.DELADDR, buffers: addressBuffers(index, address), tolerates };
 }
 
-export const getAddresses: Request = { type: RTM.GETADDR, parts: [Buffer.alloc(ifaddrmsgBytes)] };
+export const getAddresses: Request = { type: RTM.GETADDR, buffers: [Buffer.alloc(ifaddrmsgBytes)] };
 
 export const isOfIp = (body: Buffer): boolean => body[0] === AF.INET || body[0] === AF.INET6;
 

@@ -7,7 +7,7 @@
 import { constants } from 'node:os';
 import { AF, familyOf, NLM_F, u32, type Request } from './codec';
 import {
-  routeParts,
+  routeBuffers,
   RT_SCOPE,
   RT_TABLE_MAIN,
   RTA,
@@ -93,16 +93,16 @@ export function routeRequests(routes: readonly FoundRoute[], gateways: Gateways)
 
 /** The protocol is not Skein's, since the agent removes such routes if no feature wants them. */
 function addRoute({ prefix }: Family, { link, gateway }: NextHop, metric: number): Request {
-  const parts = routeParts(link, { prefix, gateway }, RTPROT_BOOT, RT_SCOPE.UNIVERSE);
+  const buffers = routeBuffers(link, { prefix, gateway }, RTPROT_BOOT, RT_SCOPE.UNIVERSE);
   return {
     type: RTM.NEWROUTE,
     flags: NLM_F.CREATE | NLM_F.REPLACE,
-    parts: [...parts, u32(RTA.PRIORITY, metric)],
+    buffers: [...buffers, u32(RTA.PRIORITY, metric)],
     label: `route add ${prefix}`,
   };
 }
 
 function removeRoute({ index, metric, route }: FoundRoute): Request {
-  const parts = [...routeParts(index, route, 0, RT_SCOPE.NOWHERE), u32(RTA.PRIORITY, metric)];
-  return { type: RTM.DELROUTE, parts, tolerates: [constants.errno.ESRCH] };
+  const buffers = [...routeBuffers(index, route, 0, RT_SCOPE.NOWHERE), u32(RTA.PRIORITY, metric)];
+  return { type: RTM.DELROUTE, buffers, tolerates: [constants.errno.ESRCH] };
 }

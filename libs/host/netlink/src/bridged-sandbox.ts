@@ -41,13 +41,13 @@ type BridgeHop = NextHop & { readonly address: string };
  */
 function listByFamily<T>(
   socket: NetlinkSocket,
-  { type, parts: [header = Buffer.of()] }: Request,
+  { type, buffers: [header = Buffer.of()] }: Request,
   parse: (body: Buffer) => T | undefined,
 ): T[] {
   return families.flatMap(({ number }) => {
-    const parts = [Buffer.from(header).fill(number, 0, 1)];
+    const buffers = [Buffer.from(header).fill(number, 0, 1)];
     // A kernel without IPv6 answers with the other families.
-    return socket.listNow({ type, parts }, (body) =>
+    return socket.listNow({ type, buffers }, (body) =>
       body[0] === number ? parse(body) : undefined,
     );
   });

@@ -9,7 +9,7 @@ export interface Request {
   /** In addition to NLM_F_REQUEST. */
   readonly flags?: number;
   /** The fixed structure, then the attributes. */
-  readonly parts: readonly Buffer[];
+  readonly buffers: readonly Buffer[];
   /** Error numbers that count as success, such as ENOENT for a removal. */
   readonly tolerates?: readonly number[];
   /** Ends the text of its error, if one change has many such requests. */
@@ -73,8 +73,8 @@ export function attribute(type: number, value: Uint8Array): Buffer {
   return bytes;
 }
 
-export const nested = (type: number, ...parts: Buffer[]): Buffer =>
-  attribute(type | NLA_F_NESTED, Buffer.concat(parts));
+export const nested = (type: number, ...buffers: Buffer[]): Buffer =>
+  attribute(type | NLA_F_NESTED, Buffer.concat(buffers));
 export const text = (type: number, value: string): Buffer =>
   attribute(type, Buffer.from(`${value}\0`));
 export const u8 = (type: number, value: number | boolean): Buffer =>
@@ -97,11 +97,11 @@ export const familyOf = (ip: string): number => (ip.includes(':') ? AF.INET6 : A
 /** One datagram with all requests, numbered from `firstSequence` on. */
 export function encode(requests: readonly Request[], firstSequence: number): Buffer {
   const all: Buffer[] = [];
-  for (const [at, { type, flags = 0, parts }] of requests.entries()) {
-    const size = parts.reduce((sum, part) => sum + part.length, headerBytes);
+  for (const [at, { type, flags = 0, buffers }] of requests.entries()) {
+    const size = buffers.reduce((sum, buffer) => sum + buffer.length, headerBytes);
     const sequence = firstSequence + at;
     all.push(struct([4, size], [2, type], [2, flags | NLM_F_REQUEST], [4, sequence], [4, 0]));
-    for (const part of parts) all.push(part);
+    for (const buffer of buffers) all.push(buffer);
   }
   return Buffer.concat(all);
 }

@@ -81,8 +81,8 @@ export interface Connection {
 }
 
 function request(verb: number, family: number, ...attributes: Buffer[]): Request {
-  const parts = [Buffer.of(family, 0, 0, 0), ...attributes];
-  return { type: (NFNL_SUBSYS_CTNETLINK << 8) | verb, parts };
+  const buffers = [Buffer.of(family, 0, 0, 0), ...attributes];
+  return { type: (NFNL_SUBSYS_CTNETLINK << 8) | verb, buffers };
 }
 
 export const getConnections = request(IPCTNL_MSG.GET, 0);

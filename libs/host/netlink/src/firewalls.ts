@@ -45,15 +45,15 @@ export class Firewalls {
   constructor(private readonly libc: Libc) {}
 
   async read(netns: string, namespace: OpenNamespace, prefix: string): Promise<FirewallObject[]> {
-    const parts: FirewallObject[][] = [];
+    const groups: FirewallObject[][] = [];
     for (const { table, isDormant } of this.#tables(netns, namespace, prefix)) {
-      parts.push([{ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) }]);
+      groups.push([{ kind: 'table', netns, table, ...(isDormant ? { isDormant } : {}) }]);
       using socket = namespace.openSocket(NETLINK.NETFILTER);
       const place = { netns, table };
-      parts.push(await readCounters(socket, place), await readSets(socket, place));
-      parts.push(await this.#withRules(namespace, place, await readChains(socket, place)));
+      groups.push(await readCounters(socket, place), await readSets(socket, place));
+      groups.push(await this.#withRules(namespace, place, await readChains(socket, place)));
     }
-    return parts.flat();
+    return groups.flat();
   }
 
   /** One transaction. If it fails, smaller ones, so that one missing port does not fail the others. Returns the errors. */
@@ -70,12 +70,12 @@ export class Firewalls {
         for (const script of nftTransactions(some)) this.#run(library, netns, namespace, script);
         for (const change of some) this.#remember(namespace, change);
       } catch (thrown) {
-        const parts = split(some);
-        if (parts.length === 0 && !isGone(some, thrown as Error)) {
+        const groups = split(some);
+        if (groups.length === 0 && !isGone(some, thrown as Error)) {
           for (const change of some) errors.set(change, thrown as Error);
         }
         await pause();
-        for (const [part, further] of parts) await attempt(part, further);
+        for (const [group, further] of groups) await attempt(group, further);
       }
     };
     await attempt(changes, byIndependence);
@@ -187,7 +187,7 @@ const never: Split = () => [];
 const inHalves: Split = (changes) => {
   if (changes.length === 1) return [];
   const half = changes.length >> 1;
-  return [changes.slice(0, half), changes.slice(half)].map((part) => [part, inHalves]);
+  return [changes.slice(0, half), changes.slice(half)].map((group) => [group, inHalves]);
 };
 
 /**
@@ -207,7 +207,7 @@ const byIndependence: Split = (changes) => {
     else if (isLeaf) leaves.push(change);
     else append(shared, object.table, change);
   }
-  const ofTables = [...shared.values()].map((part) => [part, never] as const);
+  const ofTables = [...shared.values()].map((group) => [group, never] as const);
   return [[first, inHalves], ...ofTables, [leaves, inHalves], [removals, inHalves]];
 };
 

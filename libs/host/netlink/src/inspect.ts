@@ -82,8 +82,8 @@ export async function connectedAmong(
   };
   await inspect(netns, async (namespace) => {
     using socket = namespace.openSocket(NETLINK.NETFILTER);
-    for await (const part of socket.parts(getConnections, pairIn))
-      for (const pair of part) if (pairs.has(pair)) connected.add(pair);
+    for await (const batch of socket.batches(getConnections, pairIn))
+      for (const pair of batch) if (pairs.has(pair)) connected.add(pair);
   });
   return connected;
 }

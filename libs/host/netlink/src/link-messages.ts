@@ -114,23 +114,24 @@ export interface LinkSettings {
 type Named = number | string;
 
 /** `ifinfomsg` and attributes. */
-function partsOf(link: Named, settings: LinkSettings = {}): Buffer[] {
+function buffersOf(link: Named, settings: LinkSettings = {}): Buffer[] {
   const { alias, mac, mtu, gsoMaxBytes, group, bridgeIndex, isUp } = settings;
   const index = typeof link === 'number' ? link : 0;
   const [flags, changed] = [isUp === true ? IFF_UP : 0, isUp === undefined ? 0 : IFF_UP];
-  const parts = [struct([4, 0], [4, index], [4, flags], [4, changed])];
-  if (typeof link === 'string') parts.push(text(IFLA.IFNAME, link));
-  if (alias !== undefined) parts.push(attribute(IFLA.IFALIAS, Buffer.from(alias)));
-  if (mac !== undefined) parts.push(macAttribute(IFLA.ADDRESS, mac));
-  if (mtu !== undefined) parts.push(u32(IFLA.MTU, mtu));
-  if (gsoMaxBytes !== undefined) parts.push(...packetLimits.map((type) => u32(type, gsoMaxBytes)));
-  if (group !== undefined) parts.push(u32(IFLA.GROUP, group));
-  if (bridgeIndex !== undefined) parts.push(u32(IFLA.MASTER, bridgeIndex));
-  return parts;
+  const buffers = [struct([4, 0], [4, index], [4, flags], [4, changed])];
+  if (typeof link === 'string') buffers.push(text(IFLA.IFNAME, link));
+  if (alias !== undefined) buffers.push(attribute(IFLA.IFALIAS, Buffer.from(alias)));
+  if (mac !== undefined) buffers.push(macAttribute(IFLA.ADDRESS, mac));
+  if (mtu !== undefined) buffers.push(u32(IFLA.MTU, mtu));
+  if (gsoMaxBytes !== undefined)
+    buffers.push(...packetLimits.map((type) => u32(type, gsoMaxBytes)));
+  if (group !== undefined) buffers.push(u32(IFLA.GROUP, group));
+  if (bridgeIndex !== undefined) buffers.push(u32(IFLA.MASTER, bridgeIndex));
+  return buffers;
 }
 
 export function setLink(link: Named, settings: LinkSettings, ...more: Buffer[]): Request {
-  return { type: RTM.NEWLINK, parts: [...partsOf(link, settings), ...more] };
+  return { type: RTM.NEWLINK, buffers: [...buffersOf(link, settings), ...more] };
 }
 
 /** Before the link is up. A kernel without IPv6, or a link with too small an MTU for it, has no such address anyway. */
@@ -160,9 +161,9 @@ export function setPortFlags({
   return setLink(device, {}, nested(IFLA.LINKINFO, flags));
 }
 
-function addLink(parts: Buffer[], type: string, ...data: Buffer[]): Request {
+function addLink(buffers: Buffer[], type: string, ...data: Buffer[]): Request {
   const info = nested(IFLA.LINKINFO, text(IFLA_INFO.KIND, type), nested(IFLA_INFO.DATA, ...data));
-  return { type: RTM.NEWLINK, flags: NLM_F.CREATE | NLM_F.EXCL, parts: [...parts, info] };
+  return { type: RTM.NEWLINK, flags: NLM_F.CREATE | NLM_F.EXCL, buffers: [...buffers, info] };
 }
 
 /**
@@ -171,7 +172,7 @@ function addLink(parts: Buffer[], type: string, ...data: Buffer[]): Request {
 const firstBridgeMtu = 65_535;
 
 export function addBridge(name: string, mac: string): Request {
-  return addLink(partsOf(name, { mac, mtu: firstBridgeMtu }), 'bridge');
+  return addLink(buffersOf(name, { mac, mtu: firstBridgeMtu }), 'bridge');
 }
 
 /** The device uses the underlay of the namespace that gets the request. `into`: the open file of the namespace where it appears. */
@@ -180,7 +181,7 @@ export function addVxlan(
   into: number,
 ): Request {
   return addLink(
-    [...partsOf(name, { mac, mtu }), u32(IFLA.NET_NS_FD, into)],
+    [...buffersOf(name, { mac, mtu }), u32(IFLA.NET_NS_FD, into)],
     'vxlan',
     u32(IFLA_VXLAN.ID, vni),
     ...(local === undefined
@@ -193,7 +194,7 @@ export function addVxlan(
 
 /** Does nothing if the kernel lacks the module. */
 export function addWireguard(name: string): Request {
-  return { ...addLink(partsOf(name), 'wireguard'), tolerates: [EOPNOTSUPP] };
+  return { ...addLink(buffersOf(name), 'wireguard'), tolerates: [EOPNOTSUPP] };
 }
 
 /** `into`: the open file of a namespace, which may be the link's own. The link must be down. */
@@ -207,30 +208,30 @@ export function addVeth(
   peer: VethPeer,
   peerInto: number,
 ): Request {
-  const other = partsOf(peer.name, { mac: peer.mac, mtu, gsoMaxBytes });
+  const other = buffersOf(peer.name, { mac: peer.mac, mtu, gsoMaxBytes });
   const placed = Buffer.concat([...other, u32(IFLA.NET_NS_FD, peerInto)]);
-  return addLink(partsOf(name, { mac, mtu }), 'veth', attribute(VETH_INFO_PEER, placed));
+  return addLink(buffersOf(name, { mac, mtu }), 'veth', attribute(VETH_INFO_PEER, placed));
 }
 
 export function deleteLink(name: string): Request {
-  return { type: RTM.DELLINK, parts: partsOf(name), tolerates: [ENODEV] };
+  return { type: RTM.DELLINK, buffers: buffersOf(name), tolerates: [ENODEV] };
 }
 
 export function deleteGroup(group: number): Request {
-  return { type: RTM.DELLINK, parts: partsOf(0, { group }) };
+  return { type: RTM.DELLINK, buffers: buffersOf(0, { group }) };
 }
 
 /** Without an argument: for a list of all. */
 export function getLink(link: Named = 0): Request {
-  const parts = [...partsOf(link), u32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS)];
-  return { type: RTM.GETLINK, parts, tolerates: [ENODEV] };
+  const buffers = [...buffersOf(link), u32(IFLA.EXT_MASK, RTEXT_FILTER_SKIP_STATS)];
+  return { type: RTM.GETLINK, buffers, tolerates: [ENODEV] };
 }
 
 /** Asks for the other end of a veth, in whichever namespace it is. That may have just ended. */
 export function getOtherEnd({ peerIndex, peerNamespaceId }: FoundLink): Request {
-  const { type, parts } = getLink(peerIndex);
+  const { type, buffers } = getLink(peerIndex);
   const target = peerNamespaceId === undefined ? [] : [u32(IFLA.TARGET_NETNSID, peerNamespaceId)];
-  return { type, parts: [...parts, ...target], tolerates: [ENODEV, EINVAL] };
+  return { type, buffers: [...buffers, ...target], tolerates: [ENODEV, EINVAL] };
 }
 
 export function parseLink(body: Buffer): FoundLink {

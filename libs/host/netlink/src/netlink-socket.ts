@@ -142,7 +142,7 @@ export class NetlinkSocket {
    * Like `list`, for a list that grows with traffic: it yields the items of one datagram at a
    * time, and keeps none. An item that is added or removed meanwhile may be missing.
    */
-  async *parts<T>(request: Request, parse: (body: Buffer) => T | undefined): AsyncGenerator<T[]> {
+  async *batches<T>(request: Request, parse: (body: Buffer) => T | undefined): AsyncGenerator<T[]> {
     for (const { items } of this.#datagrams(request, parse)) {
       yield items;
       await pause();

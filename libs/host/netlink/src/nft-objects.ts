@@ -133,7 +133,7 @@ export async function readCountedElements(
 ): Promise<CountedElement[]> {
   const sets = await listOf(socket, NFT_MSG.GETSET, table, (found) => found.text(NFTA_SET.NAME));
   const long = (bytes: Buffer | undefined): number => Number(bytes?.readBigUInt64BE() ?? 0);
-  const parts: CountedElement[][] = [];
+  const groups: CountedElement[][] = [];
   for (const set of sets.filter((name) => name.startsWith(prefix))) {
     const elements = await elementsOf(socket, table, set, (found) => {
       const counter = found.nested(NFTA_SET_ELEM.EXPR).nested(NFTA_EXPR_DATA);
@@ -145,9 +145,9 @@ export async function readCountedElements(
         expiresInMs: long(found.bytes(NFTA_SET_ELEM.EXPIRATION)),
       };
     });
-    parts.push(elements);
+    groups.push(elements);
   }
-  return parts.flat();
+  return groups.flat();
 }
 
 async function elementsOf<T>(
@@ -178,14 +178,14 @@ export async function readSets(
   place: InTable,
 ): Promise<(NamedSet | SetElement)[]> {
   const sets = await listOf(socket, NFT_MSG.GETSET, place.table, (found) => setOf(found, place));
-  const parts: (NamedSet | SetElement)[][] = [];
+  const groups: (NamedSet | SetElement)[][] = [];
   for (const { set, key, value } of sets) {
-    parts.push([set]);
+    groups.push([set]);
     if (key === undefined) continue;
     const parse = (found: Attributes): SetElement => elementOf(found, set, key, value);
-    parts.push(await elementsOf(socket, place.table, set.name, parse));
+    groups.push(await elementsOf(socket, place.table, set.name, parse));
   }
-  return parts.flat();
+  return groups.flat();
 }
 
 function setOf(found: Attributes, place: InTable): FoundSet | undefined {

@@ -30,7 +30,7 @@ const { EINVAL, ENOENT, EOPNOTSUPP } = constants.errno;
 export function nftRequest(verb: number, family: number, ...attributes: Buffer[]): Request {
   return {
     type: (NFNL_SUBSYS_NFTABLES << 8) | verb,
-    parts: [Buffer.of(family, 0, 0, 0), ...attributes],
+    buffers: [Buffer.of(family, 0, 0, 0), ...attributes],
   };
 }
 
@@ -55,7 +55,7 @@ export async function nftCommitLater(socket: NetlinkSocket, changes: readonly Re
 function batchOf(changes: readonly Request[]): Request[] {
   const mark = (type: number): Request => ({
     type,
-    parts: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
+    buffers: [Buffer.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)],
   });
   return [mark(NFNL_MSG_BATCH.BEGIN), ...changes, mark(NFNL_MSG_BATCH.END)];
 }

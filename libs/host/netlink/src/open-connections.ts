@@ -79,9 +79,9 @@ export async function endRefused(
   using listing = namespace.openSocket(NETLINK.NETFILTER);
   // With those that were just reset: one end may not know yet.
   const parse = (body: Buffer) => parseConnection(body, () => true, 'reset');
-  for await (const part of listing.parts(getConnections, parse)) {
-    if (untracked.size > 0) for (const tracked of part) forgetSockets(untracked, tracked);
-    const refused = await judge.refusedAmong(part, openingsOf);
+  for await (const batch of listing.batches(getConnections, parse)) {
+    if (untracked.size > 0) for (const tracked of batch) forgetSockets(untracked, tracked);
+    const refused = await judge.refusedAmong(batch, openingsOf);
     if (refused.length === 0) continue;
     // An entry that stays would keep the other end from opening a flow with the same ports.
     const removed = refused.filter((one) => one.protocol === 'udp' || isToService(one));
@@ -100,12 +100,12 @@ export async function forgetOutbound(machine: Machine, netns: string, ask: AskJu
   using namespace = machine.open(netns);
   if (namespace === undefined) return;
   using listing = namespace.openSocket(NETLINK.NETFILTER);
-  for await (const part of listing.parts(getConnections, parse)) {
-    const openings = part.map(({ protocol, client, destination, source }) => {
+  for await (const batch of listing.batches(getConnections, parse)) {
+    const openings = batch.map(({ protocol, client, destination, source }) => {
       return { ...opening(protocol, client, destination), sentAs: source.address };
     });
     const verdicts = openings.length === 0 ? [] : await ask(openings);
-    const stale = part.filter((_, at) => verdicts[at]);
+    const stale = batch.filter((_, at) => verdicts[at]);
     if (stale.length === 0) continue;
     using socket = namespace.openSocket(NETLINK.NETFILTER);
     socket.run(...stale.map(removalOf));
@@ -140,15 +140,15 @@ async function wakeBothEnds(
     const served = new Set(listeners.map(({ local }) => local.port));
     const isClient = (end: SocketAddress): boolean =>
       addresses.includes(end.address) && !served.has(end.port);
-    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
-      const wakings = part
+    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (batch) => {
+      const wakings = batch
         .filter(({ local, remote }) => isClient(local) && isInside(remote))
         .flatMap(({ local, remote }): Waking[] => [
           { client: local, destination: remote },
           // Without an answer, the kernel would forget the connection after five minutes.
           { client: remote, destination: local },
         ]);
-      hasWoken ||= part.some(({ remote }) => isInside(remote));
+      hasWoken ||= batch.some(({ remote }) => isInside(remote));
       using namespace = machine.open(netns);
       if (namespace !== undefined) await wakeClients(machine.libc, namespace, wakings);
     });
@@ -198,8 +198,8 @@ async function refusedSockets(
   for (const { path, addresses } of sandboxes) {
     using sandbox = machine.open(path);
     if (sandbox === undefined) continue;
-    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (part) => {
-      const own = part.filter(
+    await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], async (batch) => {
+      const own = batch.filter(
         ({ local, remote }) =>
           addresses.includes(local.address) && !addresses.includes(remote.address),
       );

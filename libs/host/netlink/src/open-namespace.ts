@@ -112,7 +112,7 @@ export class OpenNamespace {
   }
 
   #idOf(other: OpenNamespace): number | undefined {
-    const request = { type: RTM_GETNSID, parts: [struct([4, 0]), u32(NETNSA.FD, other.file)] };
+    const request = { type: RTM_GETNSID, buffers: [struct([4, 0]), u32(NETNSA.FD, other.file)] };
     return this.socket.get(request, (body) => new Attributes(body, 4).number(NETNSA.NSID));
   }
 }

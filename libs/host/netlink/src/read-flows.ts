@@ -54,8 +54,8 @@ async function openFlows(
   const asCalled = new OpenFlows();
   using socket = namespace.openSocket(NETLINK.NETFILTER);
   const parse = (body: Buffer) => parseConnection(body, () => true);
-  for await (const part of socket.parts(getConnections, parse)) {
-    for (const { protocol, client, target, destination, ...state } of part) {
+  for await (const batch of socket.batches(getConnections, parse)) {
+    for (const { protocol, client, target, destination, ...state } of batch) {
       if (state.isPickedUp || state.isOpening) continue;
       if (target !== undefined && !state.isMapped)
         asCalled.add('tracked', protocol, client, destination);
@@ -73,8 +73,8 @@ async function addAccepted(flows: OpenFlows, sandbox: OpenNamespace, addresses: 
   const listening = await socketsOf(sandbox, 'tcp', [TCP.LISTEN]);
   const ports = new Set(listening.map(({ local }) => local.port));
   if (ports.size === 0) return;
-  await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], (part) => {
-    for (const { local, remote } of part) {
+  await visitSockets(sandbox, 'tcp', [TCP.ESTABLISHED], (batch) => {
+    for (const { local, remote } of batch) {
       const isOfNetwork = addresses.includes(local.address) && !addresses.includes(remote.address);
       if (isOfNetwork && ports.has(local.port)) flows.add('accepted', 'tcp', remote, local);
     }

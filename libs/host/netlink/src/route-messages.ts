@@ -58,7 +58,7 @@ export interface FoundRoute {
   readonly route: RouteFields;
 }
 
-export function routeParts(
+export function routeBuffers(
   index: number,
   route: RouteFields,
   protocol: number,
@@ -92,8 +92,8 @@ export function addRoute(
   const { prefix, metric, gateway, mtu } = route;
   const protocol = isMarked(route) ? protocolOf(route.routeTable) : RTPROT_BOOT;
   const scope = gateway ? RT_SCOPE.UNIVERSE : RT_SCOPE.LINK;
-  const parts = [
-    ...routeParts(index, route, protocol, scope, gateway ? RTNH_F_ONLINK : 0),
+  const buffers = [
+    ...routeBuffers(index, route, protocol, scope, gateway ? RTNH_F_ONLINK : 0),
     u32(RTA.PRIORITY, metric ?? (prefix.includes(':') ? ipv6Metric : 0)),
     // Forwarding heeds only a locked MTU.
     ...(mtu === undefined
@@ -101,16 +101,16 @@ export function addRoute(
       : [nested(RTA.METRICS, u32(RTAX.LOCK, 1 << RTAX.MTU), u32(RTAX.MTU, mtu))]),
   ];
   const flags = NLM_F.CREATE | ifTakenFlags[ifTaken];
-  return { type: RTM.NEWROUTE, flags, parts, tolerates: [EEXIST], label: `route add ${prefix}` };
+  return { type: RTM.NEWROUTE, flags, buffers, tolerates: [EEXIST], label: `route add ${prefix}` };
 }
 
 export function deleteRoute(index: number, route: RouteFields): Request {
   const protocol = isMarked(route) ? protocolOf(route.routeTable) : 0;
-  const parts = routeParts(index, route, protocol, RT_SCOPE.NOWHERE);
-  return { type: RTM.DELROUTE, parts, tolerates: [ESRCH, ENODEV] };
+  const buffers = routeBuffers(index, route, protocol, RT_SCOPE.NOWHERE);
+  return { type: RTM.DELROUTE, buffers, tolerates: [ESRCH, ENODEV] };
 }
 
-export const getRoutes: Request = { type: RTM.GETROUTE, parts: [Buffer.alloc(rtmsgBytes)] };
+export const getRoutes: Request = { type: RTM.GETROUTE, buffers: [Buffer.alloc(rtmsgBytes)] };
 
 /** Asks which route a packet to this address would take. There is no answer if it has none. */
 export function getRouteTo(address: string): Request {
@@ -118,7 +118,7 @@ export function getRouteTo(address: string): Request {
   // IPv6 always names the table, and may refuse the flag.
   const flags = struct([4, address.includes(':') ? 0 : RTM_F_LOOKUP_TABLE]);
   const tolerates = [EACCES, EHOSTUNREACH, EINVAL, ENETUNREACH, EOPNOTSUPP];
-  return { type: RTM.GETROUTE, parts: [header, flags, ipAttribute(RTA.DST, address)], tolerates };
+  return { type: RTM.GETROUTE, buffers: [header, flags, ipAttribute(RTA.DST, address)], tolerates };
 }
 
 export function parseRouteTo(body: Buffer): Pick<FoundRoute, 'index' | 'table'> {
@@ -160,7 +160,7 @@ export function parseRouteOfAnyTable(body: Buffer): FoundRoute | undefined {
   };
 }
 
-function ruleParts(rule: RuleFields): Buffer[] {
+function ruleBuffers(rule: RuleFields): Buffer[] {
   const { family, priority, mark, mask = allBits, fromDevice, routeTable } = rule;
   const number = family === 'ipv4' ? AF.INET : AF.INET6;
   return [
@@ -175,17 +175,17 @@ function ruleParts(rule: RuleFields): Buffer[] {
 
 export function addRule(rule: RuleFields): Request {
   const flags = NLM_F.CREATE | NLM_F.EXCL;
-  return { type: RTM.NEWRULE, flags, parts: ruleParts(rule), tolerates: [EEXIST] };
+  return { type: RTM.NEWRULE, flags, buffers: ruleBuffers(rule), tolerates: [EEXIST] };
 }
 
 export function deleteRule(rule: RuleFields): Request {
-  return { type: RTM.DELRULE, parts: ruleParts(rule), tolerates: [ENOENT] };
+  return { type: RTM.DELRULE, buffers: ruleBuffers(rule), tolerates: [ENOENT] };
 }
 
 /** A kernel without policy routing has none. */
 export const getRules: Request = {
   type: RTM.GETRULE,
-  parts: [Buffer.alloc(rtmsgBytes)],
+  buffers: [Buffer.alloc(rtmsgBytes)],
   tolerates: [EOPNOTSUPP],
 };
 

@@ -47,36 +47,36 @@ function ndmsg(family: number, index: number, state = 0, flags = 0): Buffer {
 
 export function putNeighbor(index: number, address: string, mac: string): Request {
   const head = ndmsg(familyOf(address), index, NUD.PERMANENT);
-  const parts = [head, ipAttribute(NDA.DST, address), macAttribute(NDA.LLADDR, mac)];
-  return { type: RTM.NEWNEIGH, flags: replace, parts };
+  const buffers = [head, ipAttribute(NDA.DST, address), macAttribute(NDA.LLADDR, mac)];
+  return { type: RTM.NEWNEIGH, flags: replace, buffers };
 }
 
 export function deleteNeighbor(index: number, address: string): Request {
-  const parts = [ndmsg(familyOf(address), index), ipAttribute(NDA.DST, address)];
-  return { type: RTM.DELNEIGH, parts, tolerates: gone };
+  const buffers = [ndmsg(familyOf(address), index), ipAttribute(NDA.DST, address)];
+  return { type: RTM.DELNEIGH, buffers, tolerates: gone };
 }
 
-function rowParts(head: Buffer, mac: string, destination: string | undefined): Buffer[] {
-  const parts = [head, macAttribute(NDA.LLADDR, mac)];
-  return destination === undefined ? parts : [...parts, ...destinationParts(destination)];
+function rowBuffers(head: Buffer, mac: string, destination: string | undefined): Buffer[] {
+  const buffers = [head, macAttribute(NDA.LLADDR, mac)];
+  return destination === undefined ? buffers : [...buffers, ...destinationBuffers(destination)];
 }
 
 /** A static row. `owners`: flags of `NTF`. */
 export function putRow(index: number, owners: number, mac: string, destination?: string): Request {
   const head = ndmsg(AF.BRIDGE, index, NUD.NOARP | NUD.REACHABLE, owners);
-  return { type: RTM.NEWNEIGH, flags: replace, parts: rowParts(head, mac, destination) };
+  return { type: RTM.NEWNEIGH, flags: replace, buffers: rowBuffers(head, mac, destination) };
 }
 
 /** The bridge takes the frames for this MAC itself. */
 export function putLocalRow(index: number, mac: string): Request {
   const head = ndmsg(AF.BRIDGE, index, NUD.PERMANENT, NTF.MASTER);
-  return { type: RTM.NEWNEIGH, flags: replace, parts: rowParts(head, mac, undefined) };
+  return { type: RTM.NEWNEIGH, flags: replace, buffers: rowBuffers(head, mac, undefined) };
 }
 
 export function appendFloodRow(index: number, destination: string): Request {
   const head = ndmsg(AF.BRIDGE, index, NUD.NOARP | NUD.PERMANENT, NTF.SELF);
   const flags = NLM_F.CREATE | NLM_F.APPEND;
-  return { type: RTM.NEWNEIGH, flags, parts: rowParts(head, floodMac, destination) };
+  return { type: RTM.NEWNEIGH, flags, buffers: rowBuffers(head, floodMac, destination) };
 }
 
 /** Without a destination: with all that it has. */
@@ -86,14 +86,14 @@ export function deleteRow(
   mac: string,
   destination?: string,
 ): Request {
-  const parts = rowParts(ndmsg(AF.BRIDGE, index, 0, owner), mac, destination);
+  const buffers = rowBuffers(ndmsg(AF.BRIDGE, index, 0, owner), mac, destination);
   // EOPNOTSUPP: the device has left its bridge, and the row went with that.
   const tolerates = owner === NTF.MASTER ? [...gone, constants.errno.EOPNOTSUPP] : gone;
-  return { type: RTM.DELNEIGH, parts, tolerates };
+  return { type: RTM.DELNEIGH, buffers, tolerates };
 }
 
 /** The reverse of `destinationIn`. */
-function destinationParts(destination: string): Buffer[] {
+function destinationBuffers(destination: string): Buffer[] {
   if (!destination.includes(' ')) return [ipAttribute(NDA.DST, destination)];
   const [, nexthop] = /^nhid (\d+)$/.exec(destination) ?? [];
   if (nexthop !== undefined) return [u32(NDA.NH_ID, Number(nexthop))];
@@ -120,8 +120,8 @@ function destinationIn(row: Attributes): string | undefined {
   return destination;
 }
 
-export const getNeighbors: Request = { type: RTM.GETNEIGH, parts: [ndmsg(0, 0)] };
-export const getRows: Request = { type: RTM.GETNEIGH, parts: [ndmsg(AF.BRIDGE, 0)] };
+export const getNeighbors: Request = { type: RTM.GETNEIGH, buffers: [ndmsg(0, 0)] };
+export const getRows: Request = { type: RTM.GETNEIGH, buffers: [ndmsg(AF.BRIDGE, 0)] };
 
 /** Only permanent entries. */
 export function parseNeighbor(body: Buffer): FoundNeighbor | undefined {

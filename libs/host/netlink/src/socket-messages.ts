@@ -41,7 +41,7 @@ export async function socketsOf(
   states: readonly number[],
 ): Promise<FoundSocket[]> {
   const all: FoundSocket[] = [];
-  await visitSockets(namespace, protocol, states, (part) => void all.push(...part));
+  await visitSockets(namespace, protocol, states, (batch) => void all.push(...batch));
   return all;
 }
 
@@ -50,16 +50,16 @@ export async function visitSockets(
   namespace: OpenNamespace,
   protocol: Protocol,
   states: readonly number[],
-  visit: (part: readonly FoundSocket[]) => Promise<void> | void,
+  visit: (batch: readonly FoundSocket[]) => Promise<void> | void,
 ): Promise<void> {
   const mask = states.reduce((bits, state) => bits | (1 << state), 0);
   using socket = namespace.openSocket(NETLINK.SOCK_DIAG);
   for (const family of [AF.INET, AF.INET6]) {
     const head = struct([1, family], [1, protocolNumbers[protocol]], [2, 0], [4, mask]);
-    const parts = [head, Buffer.alloc(sockidBytes)];
+    const buffers = [head, Buffer.alloc(sockidBytes)];
     // The kernel may lack the module for this protocol.
-    const request = { type: SOCK_DIAG_BY_FAMILY, parts, tolerates: [constants.errno.ENOENT] };
-    for await (const part of socket.parts(request, parseSocket)) await visit(part);
+    const request = { type: SOCK_DIAG_BY_FAMILY, buffers, tolerates: [constants.errno.ENOENT] };
+    for await (const batch of socket.batches(request, parseSocket)) await visit(batch);
   }
 }
 

@@ -158,7 +158,7 @@ export class Translations {
     };
     using socket = namespace.openSocket(NETLINK.NETFILTER);
     for (const list of lists) {
-      for await (const stale of socket.parts(list, parse))
+      for await (const stale of socket.batches(list, parse))
         if (stale.length > 0) await visit(stale, namespace);
     }
   }

@@ -33,8 +33,8 @@ async function datagramServer(react: React): Promise<number> {
 async function streamServer(react: React): Promise<number> {
   const server = createServer((stream) => {
     stream.on('error', () => undefined);
-    stream.once('data', (part: Buffer) =>
-      react(part.subarray(2), (answer) => stream.write(withLength(answer))),
+    stream.once('data', (chunk: Buffer) =>
+      react(chunk.subarray(2), (answer) => stream.write(withLength(answer))),
     );
   });
   servers.push(server);

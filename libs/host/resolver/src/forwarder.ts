@@ -28,7 +28,7 @@ const defaultMaxPending = 8_192;
 /** Docker waits 4 s for a server, and the C library gives up after 5 s. */
 const defaultTimeoutMs = 4_500;
 /** The next server is asked after this part of the time. An earlier one may still answer. */
-const nextServerPart = 0.4;
+const nextServerFraction = 0.4;
 /** An identical query after this time may be a client's retry. Clients wait 250 ms or more. */
 const resendAfterMs = 100;
 
@@ -84,7 +84,7 @@ export class Forwarder {
         clearTimeout(next);
         const server = left.shift();
         if (server === undefined) return asking === 0 ? end(failure) : undefined;
-        next = setTimeout(() => void askNext(), timeoutMs * nextServerPart);
+        next = setTimeout(() => void askNext(), timeoutMs * nextServerFraction);
         asking += 1;
         const place = { ...this.options, port, server, closers, senders };
         const answer = await ask(withId(question, randomInt(0x10000)), place).catch(() => null);
@@ -152,8 +152,8 @@ function askByStream(question: Buffer, place: Place): Promise<Buffer | null> {
     stream.on('close', () => end(null));
     stream.write(withLength(question));
     if (endsStreams === true) stream.end();
-    stream.on('data', (part: Buffer) => {
-      held = Buffer.concat([held, part]);
+    stream.on('data', (chunk: Buffer) => {
+      held = Buffer.concat([held, chunk]);
       if (held.length < 2 || held.length < 2 + held.readUInt16BE(0)) return;
       const answer = held.subarray(2, 2 + held.readUInt16BE(0));
       end(isAnswerTo(question, answer) ? Buffer.from(answer) : null);

@@ -100,8 +100,8 @@ export class Resolver {
       stream.on('error', () => stream.destroy());
       stream.setTimeout(streamIdleMs, () => stream.destroy());
       let held: Buffer = Buffer.alloc(0);
-      stream.on('data', (part: Buffer) => {
-        held = this.#answerStream(stream, Buffer.concat([held, part]));
+      stream.on('data', (chunk: Buffer) => {
+        held = this.#answerStream(stream, Buffer.concat([held, chunk]));
       });
     });
   }

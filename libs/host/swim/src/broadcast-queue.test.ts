@@ -9,7 +9,7 @@ function suspect(name: string, accuser = 'x'): OpinionMessage {
   return { kind: 'suspect', name, incarnation: 1, accuser };
 }
 
-const plenty = { budget: 1_000, overhead: 2, limit: 2, parts: 255 };
+const plenty = { budget: 1_000, overhead: 2, limit: 2, items: 255 };
 
 describe('broadcast queue', () => {
   it('replaces an opinion by a newer one about the same member', () => {

@@ -49,7 +49,7 @@ export class BroadcastQueue {
     budget: number;
     overhead: number;
     limit: number;
-    parts: number;
+    items: number;
   }): OpinionMessage[] {
     if (this.#bySubject.size === 0) return [];
     const taken: Broadcast[] = [];
@@ -57,13 +57,13 @@ export class BroadcastQueue {
     for (const list of this.#bySends) {
       const kept = list.filter((broadcast) => {
         const cost = broadcast.bytes + terms.overhead;
-        if (taken.length >= terms.parts || cost > left) return true;
+        if (taken.length >= terms.items || cost > left) return true;
         left -= cost;
         taken.push(broadcast);
         return false;
       });
       if (kept.length < list.length) list.splice(0, list.length, ...kept);
-      if (taken.length >= terms.parts || left < terms.overhead) break;
+      if (taken.length >= terms.items || left < terms.overhead) break;
     }
     for (const broadcast of taken) {
       broadcast.sends += 1;

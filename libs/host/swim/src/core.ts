@@ -11,11 +11,11 @@ import type { OpinionMessage, SwimMessage } from './message';
 import type { RandomSource } from './random';
 import type { ReachTable } from './reach';
 import type { Suspicions } from './suspicions';
-import { encryptionReserveBytes, frameHeaderBytes, partHeaderBytes } from './wire/frame-codec';
+import { encryptionReserveBytes, frameHeaderBytes, itemHeaderBytes } from './wire/frame-codec';
 import { swimMessageBytes } from './wire/message-codec';
 
 /** Messages in one packet. The frame stores the number in one byte. */
-const maxParts = 255;
+const maxItems = 255;
 
 export interface SwimCore {
   readonly config: SwimConfig;
@@ -36,14 +36,14 @@ export interface SwimCore {
 /** Sends one packet: the messages, then as much gossip as fits. */
 export function sendPacket(core: SwimCore, to: string, messages: readonly SwimMessage[]): void {
   const used = messages.reduce(
-    (sum, message) => sum + swimMessageBytes(message) + partHeaderBytes,
+    (sum, message) => sum + swimMessageBytes(message) + itemHeaderBytes,
     frameHeaderBytes + encryptionReserveBytes,
   );
   const piggyback = core.queue.take({
     budget: core.config.packetBytes - used,
-    overhead: partHeaderBytes,
+    overhead: itemHeaderBytes,
     limit: retransmitLimit(core.config.retransmitMultiplier, core.table.liveCount),
-    parts: maxParts - messages.length,
+    items: maxItems - messages.length,
   });
   if (messages.length + piggyback.length === 0) return;
   core.send.push({ to, via: 'datagram', messages: [...messages, ...piggyback] });

@@ -23,14 +23,14 @@ export function search(first: World, backup: World, depth: number, hasSpares = f
       for (const [name, happen, isMessage] of events) {
         const world = before.copy();
         happen(world);
-        const state = checkedPartOf(world);
+        const state = checkedKeyOf(world);
         const isNew = !checked.has(state);
         const violation =
           (isMessage && setbackBetween(before, world)) ?? (isNew ? violationIn(world) : undefined);
         if (violation) return { worldCount: checked.size, violation: [violation, ...trace, name] };
         if (isNew) checked.add(state);
         if (step === depth) continue;
-        const key = `${state} ${pendingPartOf(world)}`;
+        const key = `${state} ${pendingKeyOf(world)}`;
         if (!seen.has(key)) next.push({ world, trace: [...trace, name] });
         seen.add(key);
       }
@@ -80,44 +80,44 @@ function* spareEventsIn({ hosts, store }: World): Generator<Event> {
     yield [`spare for host ${host}`, (world) => world.grantSpare(host, 0)];
 }
 
-const numbersByPart = new WeakMap<object, number>();
+const numbersByValue = new WeakMap<object, number>();
 const numbersByText = new Map<string, number>();
 
-/** Gives equal parts the same number, so that the key of a world is short. */
-function numberOf(part: object | undefined): number {
-  if (part === undefined) return -1;
-  const known = numbersByPart.get(part);
+/** Gives equal values the same number, so that the key of a world is short. */
+function numberOf(value: object | undefined): number {
+  if (value === undefined) return -1;
+  const known = numbersByValue.get(value);
   if (known !== undefined) return known;
-  const text = JSON.stringify(part);
+  const text = JSON.stringify(value);
   const number = numbersByText.get(text) ?? numbersByText.size;
   numbersByText.set(text, number);
-  numbersByPart.set(part, number);
+  numbersByValue.set(value, number);
   return number;
 }
 
-const numbersOf = (parts: readonly (object | undefined)[]): string =>
-  `${numberOf(parts[0])},${numberOf(parts[1])}`;
+const numbersOf = (values: readonly (object | undefined)[]): string =>
+  `${numberOf(values[0])},${numberOf(values[1])}`;
 
 /** Names every field of a host but `synced` and `latePush`, which the checks do not use. */
-function checkedPartOfHost(host: Host): string {
+function checkedKeyOfHost(host: Host): string {
   const { share, states, heard, peerGrants, containers } = host;
-  const parts = `${numbersOf(share)} ${numbersOf(states)} ${numbersOf(heard)}`;
+  const values = `${numbersOf(share)} ${numbersOf(states)} ${numbersOf(heard)}`;
   const ids = `${peerGrants[0]} ${peerGrants[1]} ${containers[0]} ${containers[1]}`;
   const counters = `${host.runCount} ${host.agentCount} ${host.boot} ${host.registeredBoot}`;
-  return `${parts} ${ids} ${counters} ${Number(host.needsSnapshot)} ${Number(host.isOutdated)}`;
+  return `${values} ${ids} ${counters} ${Number(host.needsSnapshot)} ${Number(host.isOutdated)}`;
 }
 
-function checkedPartOf({ store, hosts, excused }: World): string {
+function checkedKeyOf({ store, hosts, excused }: World): string {
   return [
     numbersOf(store),
-    checkedPartOfHost(hosts[0]),
-    checkedPartOfHost(hosts[1]),
+    checkedKeyOfHost(hosts[0]),
+    checkedKeyOfHost(hosts[1]),
     ...excused,
   ].join();
 }
 
-/** Names the parts that only later events use. */
-function pendingPartOf({ hosts, messages }: World): string {
+/** Names the values that only later events use. */
+function pendingKeyOf({ hosts, messages }: World): string {
   const ofHosts = hosts.map(({ synced, latePush }) => `${numberOf(synced)} ${numberOf(latePush)}`);
   return [...ofHosts, ...messages.map(numberOf).sort((a, b) => a - b)].join();
 }

@@ -19,7 +19,7 @@ import {
 const fencing = revisionSchema.optional();
 
 /** Maximum number of parts of one push that an agent stores. */
-export const maxPushParts = 256;
+export const maxPushChunks = 256;
 
 /**
  * The registry sends a host its share. The agent answers after it has programmed the kernel, which acknowledges the
@@ -47,20 +47,20 @@ export const programContract = agentContract('program', {
       delta: shareDeltaSchema,
     }),
     /**
-     * One part of a snapshot or delta that is too large for one message. Parts are sent in order, each after the
-     * answer to the one before.
+     * One chunk of a snapshot or delta that is too large for one message. Chunks are sent in
+     * order, each after the answer to the one before.
      */
     z.strictObject({
       kind: z.literal('part'),
       fencing,
       ...snapshotMarksShape,
-      /** For a delta. Absent: the parts are a snapshot. */
+      /** For a delta. Absent: the chunks are a snapshot. */
       base: revisionSchema.optional(),
       revision: revisionSchema,
       digest: digestSchema,
       /** Starts at 1. */
       part: z.int().min(1),
-      parts: z.int().min(1).max(maxPushParts),
+      parts: z.int().min(1).max(maxPushChunks),
       delta: shareDeltaSchema,
     }),
   ]),
@@ -72,13 +72,13 @@ export const programContract = agentContract('program', {
     snapshotWanted: z.boolean(),
     /** Everything that could not be programmed. The rest was programmed. */
     faults: z.array(agentFaultSchema),
-    /** Nothing is programmed yet: the agent has this many parts and waits for the next one. */
+    /** Nothing is programmed yet: the agent has this many chunks and waits for the next one. */
     partsHeld: z.int().optional(),
     /** The agent is still ending connections that a policy forbids. */
     isEnding: z.boolean().optional(),
   }),
   idempotent: true,
-  /** Larger pushes, or those above the NATS server's limit, are sent in parts. */
+  /** Larger pushes, or those above the NATS server's limit, are sent in chunks. */
   maxBodyBytes: 4 * 1_048_576,
 });
 

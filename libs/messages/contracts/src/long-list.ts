@@ -8,15 +8,15 @@ export const longListRequest = { cursor: page.cursor };
 /** The last page has no cursor. */
 export const longListReply = { cursor: pageReply.cursor };
 
-export interface LongListPart {
+export interface LongListPage {
   readonly cursor?: string | undefined;
 }
 
 /** The part of the list that a request asks for. `keyOf` must be unique among the items. */
-export function partOfList<Item>(
+export function pageOfList<Item>(
   items: Item[],
   keyOf: (item: Item) => string,
-  { cursor }: LongListPart,
+  { cursor }: LongListPage,
 ): Page<Item> {
   return cursor === undefined ? { items } : pageOf(items, keyOf, { limit: Infinity, cursor });
 }
@@ -24,8 +24,8 @@ export function partOfList<Item>(
 /** Returns the first page's answer, with the items of all pages in its field `list`. */
 export async function readLongList<
   List extends string,
-  Reply extends LongListPart & Readonly<Record<List, readonly unknown[]>>,
->(list: List, ask: (part: LongListPart) => Promise<Reply>): Promise<Omit<Reply, 'cursor'>> {
+  Reply extends LongListPage & Readonly<Record<List, readonly unknown[]>>,
+>(list: List, ask: (page: LongListPage) => Promise<Reply>): Promise<Omit<Reply, 'cursor'>> {
   const first = await ask({ cursor: '' });
   const pages = [first];
   for (let last = first; last.cursor !== undefined; pages.push(last)) {

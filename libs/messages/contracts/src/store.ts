@@ -194,9 +194,9 @@ const writtenRevisions = z
 
 /**
  * Published by the leader on a watch's `deliver` subject. `after` is the revision that the receiver must have reached.
- * A revision that is too large for one message is split. Each message then starts with a part of it, numbered by
- * `part` from 1; all but the last contain nothing else and leave `through` at the previous revision. `StoreClient`
- * joins the parts.
+ * A revision that is too large for one message is split. Each message then starts with a chunk of
+ * it, numbered by `part` from 1; all but the last contain nothing else and leave `through` at the
+ * previous revision. `StoreClient` joins the chunks.
  */
 export const watchMessageSchema = z.discriminatedUnion('kind', [
   z.object({
@@ -206,7 +206,10 @@ export const watchMessageSchema = z.discriminatedUnion('kind', [
     through: revisionSchema,
     revisions: writtenRevisions,
     part: z.int().min(1).optional(),
-    /** In a part without events: the previous value of the next event, which did not fit into one message with it. */
+    /**
+     * In a chunk without events: the previous value of the next event, which did not fit into one
+     * message with it.
+     */
     previous: keyValueSchema.optional(),
   }),
   z.object({

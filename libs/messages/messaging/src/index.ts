@@ -20,11 +20,11 @@ export {
   outcomeOf,
   until,
   within,
-  type Part,
-  type PartFacts,
-  type PartKind,
-  type PartOutcome,
-  type PartStart,
+  type TraceSpan,
+  type TraceSpanFacts,
+  type TraceSpanKind,
+  type TraceSpanOutcome,
+  type TraceSpanStart,
   type Tracing,
 } from './tracing';
 export type { Message, SubscribeOptions, Transport, TransportSubscription } from './transport';

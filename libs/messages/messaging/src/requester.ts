@@ -128,10 +128,10 @@ export class Requester {
   #asSpan(outgoing: Outgoing, ask: () => Promise<unknown>): Promise<unknown> {
     const { contract, requestId, alsoFor = [] } = outgoing;
     const requestIds = [requestId, ...alsoFor];
-    const part = this.traced.tracing?.begin({ kind: 'asked', name: nameOf(contract), requestIds });
-    if (part === undefined) return ask();
-    outgoing.traceparent = part.traceparent;
-    return until(part, ask);
+    const span = this.traced.tracing?.begin({ kind: 'asked', name: nameOf(contract), requestIds });
+    if (span === undefined) return ask();
+    outgoing.traceparent = span.traceparent;
+    return until(span, ask);
   }
 
   #deadlineOf(contract: Contract, options: RequestOptions): Deadline {
@@ -183,10 +183,10 @@ export class Requester {
     const messageId = outgoing.mayRepeat ? this.transport.newId() : undefined;
     const isRepeated = outgoing.lost.length > 0;
     if (isRepeated) outgoing.onRepeat?.();
-    const parts = { requestId, remainingMs, alsoFor, forUser, traceparent, messageId, isRepeated };
+    const fields = { requestId, remainingMs, alsoFor, forUser, traceparent, messageId, isRepeated };
     const asked = this.transport.request(subject, outgoing.data, {
       timeout: remainingMs,
-      headers: requestHeaders({ author: outgoing.author, ...parts }),
+      headers: requestHeaders({ author: outgoing.author, ...fields }),
     });
     let reply: Message;
     try {

@@ -18,7 +18,7 @@ import type { Logger } from './logger';
 import { PendingRequests } from './lost-requests';
 import { nameOf, type ConversationObserver } from './observer';
 import type { RequestContext } from './request-context';
-import { outcomeOf, traceparentHeader, type Part, type Tracing } from './tracing';
+import { outcomeOf, traceparentHeader, type TraceSpan, type Tracing } from './tracing';
 import { subscribeRequests, type Subscription } from './subscription';
 import type { Message, Transport } from './transport';
 import { parseBody } from './validation';
@@ -122,7 +122,7 @@ export class ServedSubject<C extends Contract> implements Serving {
     const startedAt = transport.time.monotonicMs();
     const answered = this.#pendingRequests.add(message);
     const requestId = requestIdOf(message) ?? transport.newId();
-    const part = this.#trace(message, requestId);
+    const span = this.#trace(message, requestId);
     this.#pending += 1;
     try {
       const answer = this.#answer(message, requestId);
@@ -136,12 +136,12 @@ export class ServedSubject<C extends Contract> implements Serving {
         fits ? { data: encoded } : await compressTo(limit, encoded, message.headers),
       );
       this.#logReply(message, requestId, startedAt);
-      part?.end({ code: 'ok' });
+      span?.end({ code: 'ok' });
     } catch (thrown) {
       const error = this.#expected(thrown, requestId);
       this.#respond(message, errorReply(error, requestId));
       this.#logReply(message, requestId, startedAt, error);
-      part?.end(outcomeOf(error));
+      span?.end(outcomeOf(error));
     } finally {
       answered();
       this.#pending -= 1;
@@ -176,7 +176,7 @@ export class ServedSubject<C extends Contract> implements Serving {
   }
 
   /** Traces the request only if the message contains trace headers. Periodic messages such as heartbeats and watches have none. */
-  #trace(message: Message, requestId: string): Part | undefined {
+  #trace(message: Message, requestId: string): TraceSpan | undefined {
     const { tracing } = this.common;
     const traceparent = message.headers?.get(traceparentHeader) ?? '';
     if (tracing === undefined || traceparent === '') return undefined;

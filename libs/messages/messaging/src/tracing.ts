@@ -7,38 +7,38 @@ import { errorCodes, SkeinError } from '@skein/contracts';
 export const traceparentHeader = 'traceparent';
 
 /** `request`: a request from outside. `served` and `asked`: the two sides of a request over NATS. `within`: work inside the process. */
-export type PartKind = 'request' | 'served' | 'asked' | 'within';
+export type TraceSpanKind = 'request' | 'served' | 'asked' | 'within';
 
-export interface PartStart {
-  readonly kind: PartKind;
+export interface TraceSpanStart {
+  readonly kind: TraceSpanKind;
   /** `service.verb` of a message, or the name of the work. */
   readonly name: string;
   /** Ids of the requests that caused the span. Its parent is the first one that is traced, and it links to the others. */
   readonly requestIds: readonly string[];
   /** Header of the request, not validated. */
   readonly traceparent?: string | undefined;
-  readonly facts?: PartFacts | undefined;
+  readonly facts?: TraceSpanFacts | undefined;
 }
 
-export type PartFacts = Readonly<Record<string, string | number>>;
+export type TraceSpanFacts = Readonly<Record<string, string | number>>;
 
 /** A span that has started and not ended. */
-export interface Part {
+export interface TraceSpan {
   /** Header for messages that are sent within this span. */
   readonly traceparent: string;
   /** `ok`, or the error code and whether it is a failure or a refusal. Ending the span twice is harmless. */
-  end(outcome: PartOutcome): void;
+  end(outcome: TraceSpanOutcome): void;
 }
 
-export interface PartOutcome {
+export interface TraceSpanOutcome {
   readonly code: string;
   readonly isFailure?: boolean | undefined;
-  readonly facts?: PartFacts | undefined;
+  readonly facts?: TraceSpanFacts | undefined;
 }
 
 export interface Tracing {
   /** Undefined if none of the requests is traced. */
-  begin(start: PartStart): Part | undefined;
+  begin(start: TraceSpanStart): TraceSpan | undefined;
 }
 
 /** The part of a RequestContext that tracing needs. */
@@ -58,23 +58,23 @@ export function within<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   const { requestId, alsoFor = [], tracing } = context;
-  const part = tracing?.begin({ kind: 'within', name, requestIds: [requestId, ...alsoFor] });
-  return part === undefined ? work() : until(part, work);
+  const span = tracing?.begin({ kind: 'within', name, requestIds: [requestId, ...alsoFor] });
+  return span === undefined ? work() : until(span, work);
 }
 
 /** Runs the work, then ends the span with its outcome. */
-export async function until<Result>(part: Part, work: () => Promise<Result>): Promise<Result> {
+export async function until<Result>(span: TraceSpan, work: () => Promise<Result>): Promise<Result> {
   try {
     const result = await work();
-    part.end({ code: 'ok' });
+    span.end({ code: 'ok' });
     return result;
   } catch (thrown) {
-    part.end(outcomeOf(thrown));
+    span.end(outcomeOf(thrown));
     throw thrown;
   }
 }
 
-export function outcomeOf(thrown: unknown): PartOutcome {
+export function outcomeOf(thrown: unknown): TraceSpanOutcome {
   const { code } = SkeinError.from(thrown);
   return { code, isFailure: errorCodes[code].status >= 500 };
 }

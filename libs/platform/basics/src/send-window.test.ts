@@ -21,7 +21,7 @@ function sendFor(seconds: number, bytesPerMs: number, roundTripMs: number) {
     ack.resolve();
     send();
   }
-  return { usedPart: sentBytes / (nowMs * bytesPerMs), longestWaitMs };
+  return { usedFraction: sentBytes / (nowMs * bytesPerMs), longestWaitMs };
 }
 
 it.each([
@@ -33,8 +33,8 @@ it.each([
 ])(
   'fills a link of %d Mbit/s and %d ms, and leaves a heartbeat most of its second',
   (megabits, roundTripMs) => {
-    const { usedPart, longestWaitMs } = sendFor(20, megabits * 125, roundTripMs);
+    const { usedFraction, longestWaitMs } = sendFor(20, megabits * 125, roundTripMs);
     expect(longestWaitMs).toBeLessThan(300);
-    expect(usedPart).toBeGreaterThan(0.7);
+    expect(usedFraction).toBeGreaterThan(0.7);
   },
 );

@@ -91,10 +91,10 @@ export class Output {
     return {
       at(done, total, detail = '') {
         if (json) return;
-        const part = total > 0 ? Math.max(0, Math.min(1, done / total)) : 0;
-        const percent = Math.floor(part * 100);
+        const fraction = total > 0 ? Math.max(0, Math.min(1, done / total)) : 0;
+        const percent = Math.floor(fraction * 100);
         if (stderr.isTerminal) {
-          const filled = Math.round(part * barCells);
+          const filled = Math.round(fraction * barCells);
           const cells = '█'.repeat(filled) + '░'.repeat(barCells - filled);
           const shown = total > 0 ? `${cells} ${percent} %` : '';
           stderr.replaceLine(`${what} ${shown} ${detail}`.trimEnd());

@@ -16,10 +16,10 @@ import type { Logger, RequestContext } from '@skein/messaging';
 import type { SendCommand } from '../network-commands';
 import type { IdGenerator } from '../ports';
 import type { NetworkEntry } from '../state/entries';
-import { testContext, TestRun, testService, type TestParts } from './test-run';
+import { testContext, TestRun, testService, type TestRunOptions } from './test-run';
 import { byName } from './verdicts';
 
-export interface ClusterTestsOptions extends TestParts {
+export interface ClusterTestsOptions extends TestRunOptions {
   readonly send: SendCommand;
   /** Whether this process is certainly the active registry now. */
   readonly isActive: () => boolean;

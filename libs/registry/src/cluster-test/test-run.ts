@@ -44,7 +44,7 @@ import {
 } from './test-plan';
 import { hiddenByPaths, judgePaths, summarize, type Outcome, type PathEnd } from './verdicts';
 
-export interface TestParts extends Needs<'view' | 'messenger'> {
+export interface TestRunOptions extends Needs<'view' | 'messenger'> {
   readonly attachments: Pick<Attachments, 'create'>;
   readonly policies: Pick<PolicyService, 'change'>;
   readonly ports: Pick<PublishedPorts, 'publish' | 'clear'>;
@@ -104,9 +104,9 @@ export class TestRun {
     readonly id: string,
     private readonly hosts: readonly TestHost[],
     private readonly outside: OutsideServer | undefined,
-    private readonly parts: TestParts,
+    private readonly options: TestRunOptions,
   ) {
-    this.#agents = new TestAgents(id, parts.messenger);
+    this.#agents = new TestAgents(id, options.messenger);
     this.steps = { done: 0, total: 2 * kindsOf(outside !== undefined).length };
   }
 
@@ -152,7 +152,7 @@ export class TestRun {
   }
 
   async #create(kind: NetworkKind): Promise<NetworkEntry> {
-    const { view, messenger } = this.parts;
+    const { view, messenger } = this.options;
     const context = testContext(this.id);
     const more = fastPathOptions(view.state.networks(), this.hosts);
     const spec = networkSpecOf(this.id, kind, more);
@@ -171,7 +171,7 @@ export class TestRun {
         return { name, host: host.id, sandbox: { netns }, ...service };
       });
       const request = { network, endpoints, waitMs };
-      const reply = await this.parts.attachments.create(request, testContext(this.id));
+      const reply = await this.options.attachments.create(request, testContext(this.id));
       const own = batch.flatMap((member, at) => {
         const { id, addresses = [] } = reply.endpoints[at] ?? {};
         const fault = reply.faults.find(({ endpointId }) => endpointId === id);
@@ -226,7 +226,7 @@ export class TestRun {
   }
 
   async #paths(check: TestCheck, network: NetworkEntry, members: readonly Attached[]) {
-    const { state } = this.parts.view;
+    const { state } = this.options.view;
     const records = members.flatMap(({ host }) => state.host(host.id) ?? []);
     const mtu = fullSizeOf(networkSizes(network, records));
     const underlayMtu = underlayMtuAmong(records);
@@ -274,13 +274,13 @@ export class TestRun {
   }
 
   #endOf({ id, name }: TestHost, underlayMtu: number): PathEnd {
-    const tunnelPort = this.parts.view.state.host(id)?.tunnel?.port ?? defaultTunnelPort;
+    const tunnelPort = this.options.view.state.host(id)?.tunnel?.port ?? defaultTunnelPort;
     const vxlanPort = this.#agents.opened.get(id)?.vxlanPort ?? 0;
     return { name, vxlanPort, tunnelPort, underlayMtu };
   }
 
   #service({ id }: NetworkEntry, members: readonly Attached[]): Promise<void> {
-    const service = this.parts.view.state.servicesOf(id).get(testService);
+    const service = this.options.view.state.servicesOf(id).get(testService);
     const [address] = service?.record?.addresses ?? [];
     if (address === undefined) throw new SkeinError('unavailable', 'The service has no address');
     const trials = members.map(({ name: from, host }): Trial => ({
@@ -295,7 +295,7 @@ export class TestRun {
   async #port({ id: network }: NetworkEntry, members: readonly Attached[]): Promise<void> {
     const port = this.#freePort();
     const request = { network, service: testService, ports: [`${port}:${testPorts.open}`], waitMs };
-    const reply = await this.parts.ports.publish(request, testContext(this.id));
+    const reply = await this.options.ports.publish(request, testContext(this.id));
     const accepting = this.#confirmed('port', members, reply);
     // The network has only IPv4.
     const addressOf = ({ vtep }: TestHost): string => (vtep.includes(':') ? '127.0.0.1' : vtep);
@@ -321,7 +321,7 @@ export class TestRun {
 
   /** Also avoids a port that is kept for a service without backends, which would have to give it up. */
   #freePort(): number {
-    const services = [...this.parts.view.state.publishedServices()];
+    const services = [...this.options.view.state.publishedServices()];
     const taken = services.flatMap(({ published }) => published?.ports ?? []);
     const isTaken = (port: number): boolean =>
       taken.some((each) => portsOverlap(each, { protocol: 'tcp', port, targetPort: port }));
@@ -333,7 +333,7 @@ export class TestRun {
   async #policy({ id: network }: NetworkEntry, members: readonly Attached[]): Promise<void> {
     const { open: port } = testPorts;
     const request = { network, allow: { from: 'any', to: 'any', ports: [port] }, waitMs };
-    const reply = await this.parts.policies.change(request, testContext(this.id));
+    const reply = await this.options.policies.change(request, testContext(this.id));
     const confirmed = this.#confirmed('policy', members, reply);
     // No rule applies to the connections of an endpoint to itself.
     if (confirmed.length === 1) return this.#skip('policy', confirmed);

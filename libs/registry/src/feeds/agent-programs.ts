@@ -1,5 +1,5 @@
 // Sends changes to the agents of hosts. Repeats a request that was lost, and splits one that is too large for a message. The agent joins
-// the parts (libs/host/agent/src/share/share-intake.ts).
+// the chunks (libs/host/agent/src/share/share-intake.ts).
 
 import {
   jsonBytes,
@@ -15,8 +15,8 @@ import { addChange, changesIn, emptyDelta, snapshotMarks, type ShareDelta } from
 import { elapsed, type Time } from '@skein/basics';
 import type { Fence } from '../ports';
 
-type Part = Extract<RequestOf<typeof programContract>, { kind: 'part' }>;
-export type ProgramRequest = Exclude<RequestOf<typeof programContract>, Part>;
+type Chunk = Extract<RequestOf<typeof programContract>, { kind: 'part' }>;
+export type ProgramRequest = Exclude<RequestOf<typeof programContract>, Chunk>;
 export type ProgramReply = ReplyOf<typeof programContract>;
 
 /**
@@ -35,9 +35,12 @@ const programTimeoutMs = 5_000;
  * After this time the request may have been lost, and is repeated once. Must be shorter than the time that attaches wait for their hosts.
  */
 const firstAnswerMs = 1_000;
-/** Far below the message limit of any NATS server, so that an agent parses a part in a few milliseconds. */
-const partBytes = 512 * 1_024;
-/** How many times an agent may lose received parts because of a restart, before sending fails. */
+/**
+ * Far below the message limit of any NATS server, so that an agent parses a chunk in a few
+ * milliseconds.
+ */
+const chunkBytes = 512 * 1_024;
+/** How many times an agent may lose received chunks because of a restart, before sending fails. */
 const maxLosses = 3;
 
 export function agentPrograms(
@@ -68,8 +71,8 @@ export function agentPrograms(
     } catch (thrown) {
       const { code, facts } = SkeinError.from(thrown);
       if (code !== 'payload_too_large') throw thrown;
-      const limit = Math.min(partBytes, Number(facts['limit'] ?? partBytes));
-      return askInParts(partsOf(push, limit), ask);
+      const limit = Math.min(chunkBytes, Number(facts['limit'] ?? chunkBytes));
+      return askInChunks(chunksOf(push, limit), ask);
     }
   };
 }
@@ -81,21 +84,24 @@ export function fenced(program: Program, fence: Fence): Program {
   return (hostId, request, onBehalf) => program(hostId, { ...request, fencing: value }, onBehalf);
 }
 
-/** Each answer contains the number of parts that the agent has, and the next request continues from there. */
-async function askInParts(
-  parts: readonly Part[],
-  ask: (part: Part) => Promise<ProgramReply>,
+/**
+ * Each answer contains the number of chunks that the agent has, and the next request continues from
+ * there.
+ */
+async function askInChunks(
+  chunks: readonly Chunk[],
+  ask: (chunk: Chunk) => Promise<ProgramReply>,
 ): Promise<ProgramReply> {
   let held = 0;
   for (let losses = 0; losses <= maxLosses;) {
-    const part = parts[held];
-    if (part === undefined) break;
-    const reply = await ask(part);
+    const chunk = chunks[held];
+    if (chunk === undefined) break;
+    const reply = await ask(chunk);
     if (reply.partsHeld === undefined) return reply;
     if (reply.partsHeld <= held) losses += 1;
-    held = Math.min(reply.partsHeld, parts.length - 1);
+    held = Math.min(reply.partsHeld, chunks.length - 1);
   }
-  const facts = { parts: parts.length };
+  const facts = { parts: chunks.length };
   throw new SkeinError('unavailable', 'The agent repeatedly lost parts of its state', { facts });
 }
 
@@ -106,11 +112,11 @@ export function deltaIn(push: ProgramRequest): ShareDelta {
   ) as ShareDelta;
 }
 
-/** Size of a part without its items, in bytes. */
+/** Size of a chunk without its items, in bytes. */
 const headBytes = 1_024;
 
 /** Splits a request into parts of up to `maxBytes` each, in order. The result is always the same for the same request. */
-function partsOf(push: ProgramRequest, maxBytes: number): Part[] {
+function chunksOf(push: ProgramRequest, maxBytes: number): Chunk[] {
   const deltas = [emptyDelta()];
   let bytes = headBytes;
   for (const [kind, id, item] of changesIn(deltaIn(push))) {

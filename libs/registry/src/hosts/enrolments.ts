@@ -1,7 +1,7 @@
 // The networks that each host may know before it has endpoints on them (P5).
 
 import {
-  partOfList,
+  pageOfList,
   SkeinError,
   type EnrolledNetwork,
   type enrolmentContract,
@@ -36,7 +36,7 @@ export class Enrolments {
   ): Promise<ReplyOf<typeof enrolmentContract>> {
     const host = await this.options.view.findHost(hostId, deadline);
     const all = this.#networksOf(host).map((network) => enrolledNetwork(network));
-    const { items: networks, ...more } = partOfList(all, ({ id }) => id, { cursor });
+    const { items: networks, ...more } = pageOfList(all, ({ id }) => id, { cursor });
     return { networks, mark: this.#markOf(host), ...more };
   }
 

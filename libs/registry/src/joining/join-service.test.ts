@@ -66,7 +66,7 @@ describe('a join token', () => {
     });
     while (count < 5_000)
       await service.create({ ttlMs: hourMs, uses: 1, declares: false }, context());
-    const listed = await readLongList('tokens', (part) => service.list(context(), part));
+    const listed = await readLongList('tokens', (page) => service.list(context(), page));
     expect(new Set(listed.tokens.map(({ id }) => id)).size).toBe(5_000);
   });
 

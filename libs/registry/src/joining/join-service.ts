@@ -6,7 +6,7 @@ import {
   joinTokenRecordSchema,
   keys,
   ownLeases,
-  partOfList,
+  pageOfList,
   SkeinError,
   undefinedIf,
   type checkJoinContract,
@@ -16,7 +16,7 @@ import {
   type JoinTokenRecord,
   type KeyValue,
   type listJoinTokensContract,
-  type LongListPart,
+  type LongListPage,
   type ParsedRequestOf,
   type renewCredentialContract,
   type ReplyOf,
@@ -111,14 +111,14 @@ export class JoinService {
 
   async list(
     context: RequestContext,
-    part: LongListPart = {},
+    page: LongListPage = {},
   ): Promise<ReplyOf<typeof listJoinTokensContract>> {
     const { store, time } = this.options;
     const { kvs, revision } = await readAll(store, { prefix: keys.joinTokens }, { context });
     const tokens = kvs
       .map(({ value }) => joinTokenView(tokenOf(value), time.wallMs()))
       .sort((one, other) => one.expiresAt - other.expiresAt);
-    const { items, ...more } = partOfList(tokens, ({ id }) => id, part);
+    const { items, ...more } = pageOfList(tokens, ({ id }) => id, page);
     return { tokens: items, revision, ...more };
   }
 

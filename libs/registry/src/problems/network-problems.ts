@@ -13,7 +13,7 @@ import type { Domain } from '../domain';
 import type { EntryState, NetworkEntry } from '../state/entries';
 
 /** A rolling deploy needs some room, and an operator needs time to add a subnet. */
-const minAvailablePart = 0.2;
+const minAvailableFraction = 0.2;
 
 /** `hosts`: those of the network. */
 export function networkProblems(
@@ -92,7 +92,7 @@ export function poolProblems(
     const pools = ofFamily.flatMap(({ pool }) => pool ?? []);
     const sum = (key: 'size' | 'available'): number =>
       pools.reduce((all, pool) => all + Number(pool[key]), 0);
-    if (sum('available') >= sum('size') * minAvailablePart) return [];
+    if (sum('available') >= sum('size') * minAvailableFraction) return [];
     const holders = heldText(...pools.map(({ held }) => held));
     const values = { available: sum('available'), size: sum('size'), family, holders };
     return raise('addresses_low', ofNetwork(network), values);

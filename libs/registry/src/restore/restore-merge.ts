@@ -5,7 +5,7 @@
 // Invariant (P4): until then no host is sent its share, which would unplug those containers. So the reports do not change, and the next
 // active registry can start again.
 
-import { sendInParts } from '@skein/address-service';
+import { sendInBatches } from '@skein/address-service';
 import {
   keys,
   maxBatch,
@@ -225,7 +225,7 @@ export class RestoreMerge {
       if (!hasServiceAddresses(this.options.view.state.network(networkId) ?? {})) continue;
       const wanted = batch.map(({ name, addresses }) => ({ name, addresses }));
       const command = { kind: 'restoreServices', services: wanted, cause: this.#cause() } as const;
-      await sendInParts(command, (part) => this.options.send(networkId, part));
+      await sendInBatches(command, (batch) => this.options.send(networkId, batch));
     }
   }
 

@@ -1,7 +1,7 @@
 // Keeps the records of services in line with their networks and backends. It finds what is due in the view, and the network's actor decides
 // again and writes. So it also finishes what a failed process or an earlier release has left.
 
-import { addressesOfEachService, sendInParts, unlessRestored } from '@skein/address-service';
+import { addressesOfEachService, sendInBatches, unlessRestored } from '@skein/address-service';
 import { maxBatch, SkeinError } from '@skein/contracts';
 import type { Needs } from '../needs';
 import { batchesOf } from '../network-commands';
@@ -18,7 +18,7 @@ export interface ServiceUpkeepOptions extends Needs<'view' | 'send' | 'time' | '
 export const defaultKeepMs = 24 * 3_600_000;
 const intervalMs = 2_000;
 /** Of `keepMs`, for services that were idle before this registry became active. After a long power cut, containers are still starting. */
-const gracePart = 0.01;
+const graceFraction = 0.01;
 
 interface Idle {
   readonly service: KnownService;
@@ -59,7 +59,7 @@ export class ServiceUpkeep extends PeriodicTask {
   #noteIdle(services: readonly KnownService[]): void {
     const { keepMs, time } = this.options;
     const before = this.#idle;
-    const keptUntilMs = time.monotonicMs() + keepMs * (before === undefined ? gracePart : 1);
+    const keptUntilMs = time.monotonicMs() + keepMs * (before === undefined ? graceFraction : 1);
     this.#idle = new Map();
     for (const service of services) {
       const since = service.record?.idleSince;
@@ -90,7 +90,9 @@ export class ServiceUpkeep extends PeriodicTask {
       const cause = { request: 'service-upkeep', at: time.wallMs() };
       const command = { names, ...expiry, cause, conditions: [unlessRestored] };
       try {
-        await sendInParts({ kind: 'settleServices', ...command }, (part) => send(networkId, part));
+        await sendInBatches({ kind: 'settleServices', ...command }, (batch) =>
+          send(networkId, batch),
+        );
       } catch (thrown) {
         if (SkeinError.from(thrown).code === 'network_not_found') continue;
         this.#settledRevision = undefined;

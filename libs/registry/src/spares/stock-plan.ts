@@ -5,7 +5,7 @@
 import type { KeptAs } from '@skein/share';
 
 /** Hosts that are down strand at most this part of a pool in idle addresses. */
-const idlePartOfPool = 1 / 4;
+const idleFractionOfPool = 1 / 4;
 
 export interface Kept {
   readonly host: string;
@@ -39,7 +39,7 @@ export function planStocks<Item extends Kept>(pool: Pool<Item>): StockPlan<Item>
   const spares = movable.filter(({ keptAs }) => keptAs === 'spare');
   const jobs = movable.filter(({ keptAs }) => keptAs === 'job');
   const stranded = idle.length - movable.length;
-  const budget = Math.max(0, Math.floor(size * idlePartOfPool) - stranded);
+  const budget = Math.max(0, Math.floor(size * idleFractionOfPool) - stranded);
   const unused = Math.max(0, size - used - kept.length + spares.length);
   const wanted = Math.min(
     sparesOfHost * users.length,

@@ -133,8 +133,12 @@ describe('a published key', () => {
     const time = { ...systemTime, wallMs: () => world.now };
     world.now += 100;
     await publish('h1', [keyOf('young')]);
-    const parts = { view, feeds, keys: hostKeys, time, logger: silentLogger };
-    const rotation = new KeyRotation({ ...parts, messenger: null as never, maxKeyAgeMs: 100 });
+    const dependencies = { view, feeds, keys: hostKeys, time, logger: silentLogger };
+    const rotation = new KeyRotation({
+      ...dependencies,
+      messenger: null as never,
+      maxKeyAgeMs: 100,
+    });
     rotation.start();
     const states = () => rotation.list({ limit: 9 }).keys.map(({ state }) => state);
     await until(() => states().includes('due'));

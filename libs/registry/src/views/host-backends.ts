@@ -7,7 +7,7 @@ import type { Needs } from '../needs';
 import type { HostEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
-export interface HostBackendsParts extends Needs<'view' | 'messenger'> {
+export interface HostBackendsOptions extends Needs<'view' | 'messenger'> {
   readonly feeds: Pick<Feeds, 'programmed'>;
 }
 
@@ -15,7 +15,7 @@ export interface HostBackendsParts extends Needs<'view' | 'messenger'> {
 const waitMs = 1_000;
 
 export async function hostBackends(
-  { view, feeds, messenger }: HostBackendsParts,
+  { view, feeds, messenger }: HostBackendsOptions,
   reference: string,
   context: RequestContext,
 ): Promise<HostBackends> {

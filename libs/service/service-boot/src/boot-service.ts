@@ -38,7 +38,7 @@ import { startModule, type RunningApplication } from './start-module';
 import { startTraces } from './traces';
 
 /** What every app is started with. */
-export interface ServiceParts {
+export interface ServiceDependencies {
   readonly common: CommonConfiguration;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
@@ -67,7 +67,7 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
   readonly prepare?: (
     config: Readonly<z.output<S>>,
     logger: ServiceLogger,
-    atStop: ServiceParts['atStop'],
+    atStop: ServiceDependencies['atStop'],
   ) => Promise<Prepared>;
   /** False keeps the health file from being renewed, as a lost connection to NATS does. */
   readonly isWell?: (prepared: Prepared) => boolean;
@@ -76,7 +76,7 @@ export interface BootOptions<S extends z.ZodObject, Prepared = undefined> {
   /** The app's Nest module, with the providers that only this function can make. */
   readonly module: (
     config: Readonly<z.output<S>>,
-    parts: ServiceParts,
+    dependencies: ServiceDependencies,
     prepared: Prepared,
   ) => DynamicModule | Promise<DynamicModule>;
   /** The app's own meter, if it serves `/metrics` itself. It measures from the start. */
@@ -102,13 +102,13 @@ export interface Service {
   /** Runs the service as this process. Resolves when it is ready. Exits with code 1 if it can't start. */
   run(): Promise<void>;
   /** Prepares the service as one of several in a process. Throws a `ConfigurationError` that lists all errors. */
-  configure(environment: Environment): ProcessParts;
+  configure(environment: Environment): ConfiguredService;
 }
 
 export function service<S extends z.ZodObject, Prepared = undefined>(
   options: BootOptions<S, Prepared>,
 ): Service {
-  const configure = (environment: Environment): ProcessParts => {
+  const configure = (environment: Environment): ConfiguredService => {
     parseConfiguration(commonSchema.extend(options.configSchema.shape), environment);
     const common = parseConfiguration(commonSchema, environment);
     const config = parseConfiguration(options.configSchema, environment);
@@ -131,7 +131,7 @@ export function service<S extends z.ZodObject, Prepared = undefined>(
   return { configure, run: () => runProcess(configure) };
 }
 
-export interface ProcessParts {
+export interface ConfiguredService {
   readonly logger: ServiceLogger;
   readonly common: Pick<CommonConfiguration, 'exitWithParent' | 'readyFd'>;
   readonly start: () => Promise<void>;
@@ -141,19 +141,19 @@ export interface ProcessParts {
 /** Runs several services as this process. They start at the same time, and stop in reverse order. If one fails, the process ends. */
 export function runTogether(
   name: string,
-  configure: (environment: Environment) => readonly ProcessParts[],
+  configure: (environment: Environment) => readonly ConfiguredService[],
 ): Promise<void> {
   return runProcess((environment) => {
-    const parts = configure(environment);
+    const services = configure(environment);
     const common = parseConfiguration(commonSchema, environment);
     return {
       logger: createLogger(name, common.logLevel),
       common,
       start: async () => {
-        await Promise.all(parts.map((part) => part.start()));
+        await Promise.all(services.map((service) => service.start()));
       },
       stop: async () => {
-        for (const part of parts.toReversed()) await part.stop();
+        for (const service of services.toReversed()) await service.stop();
       },
     };
   });
@@ -177,7 +177,7 @@ async function runProcess(configure: Service['configure']): Promise<void> {
   Module.flushCompileCache();
 }
 
-function configureOrExit(configure: Service['configure']): ProcessParts {
+function configureOrExit(configure: Service['configure']): ConfiguredService {
   try {
     return configure(process.env);
   } catch (thrown) {
@@ -233,10 +233,10 @@ async function startAll<S extends z.ZodObject, Prepared>(
   closers.push(await startTraces(options.name, traced));
   const { meter, close } = await startMetrics(options, { common, messenger, logger, instanceId });
   closers.push(close);
-  const parts = { common, messenger, logger, meter, atStop };
-  const module = await options.module(config, parts, prepared);
+  const dependencies = { common, messenger, logger, meter, atStop };
+  const module = await options.module(config, dependencies, prepared);
   const application = await (options.start?.(module, logger, config) ??
-    startModule(module, { ...parts, config, instanceId }));
+    startModule(module, { ...dependencies, config, instanceId }));
   closers.push(() => application.close());
   await messenger.prepareSchemas();
   // Wait for NATS to register all subscriptions: clients may send requests as soon as the service is ready.

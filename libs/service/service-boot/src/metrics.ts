@@ -16,7 +16,7 @@ import {
 import type { CommonConfiguration } from './configuration';
 import type { ServiceLogger } from './logging';
 
-interface MetricsParts {
+interface MetricsOptions {
   readonly common: Pick<CommonConfiguration, 'metricsPort' | 'metricsAddress'>;
   readonly messenger: Pick<Messenger, 'serve' | 'observe' | 'connected'>;
   readonly logger: ServiceLogger;
@@ -31,7 +31,7 @@ export async function startMetrics(
     name,
     meter: own,
   }: { readonly name: string; readonly meter?: (() => Promise<PrometheusMeter>) | undefined },
-  { common, messenger, logger, instanceId: instance }: MetricsParts,
+  { common, messenger, logger, instanceId: instance }: MetricsOptions,
 ): Promise<{ meter: Meter; close: () => Promise<void> }> {
   const close = (): Promise<void> => Promise.resolve();
   if (!isServiceName(name)) return { meter: silentMeter, close };

@@ -3,7 +3,7 @@
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { Messenger } from '@skein/messaging';
 import { StoreClient, UserRequests, type Store } from '@skein/store-client';
-import type { ServiceParts } from './boot-service';
+import type { ServiceDependencies } from './boot-service';
 import { STORE, STORE_REQUESTS } from './start-module';
 
 export interface OpenedStore {
@@ -19,7 +19,7 @@ export async function openStore({
   messenger,
   atStop,
   meter,
-}: Pick<ServiceParts, 'common' | 'messenger' | 'atStop' | 'meter'>): Promise<OpenedStore> {
+}: Pick<ServiceDependencies, 'common' | 'messenger' | 'atStop' | 'meter'>): Promise<OpenedStore> {
   if (common.store === undefined) {
     const store = StoreClient.connect(messenger);
     return { store, requests: new UserRequests(store, messenger), isExternal: false };
@@ -36,8 +36,11 @@ export async function openStore({
 }
 
 /** Opens the store and provides it to the module as `STORE`. */
-export async function withStore(module: Type, parts: ServiceParts): Promise<DynamicModule> {
-  const { store, requests } = await openStore(parts);
+export async function withStore(
+  module: Type,
+  dependencies: ServiceDependencies,
+): Promise<DynamicModule> {
+  const { store, requests } = await openStore(dependencies);
   const providers = [
     { provide: STORE, useValue: store },
     { provide: STORE_REQUESTS, useValue: requests },

@@ -113,8 +113,8 @@ async function start(calls: string[] = []) {
   } as unknown as Messenger;
   const config: Config = { calls };
   const logger = createLogger('test', 'silent');
-  const parts = { config, messenger, logger, meter: silentMeter, instanceId: 'r1' };
-  const application = await startModule({ module: ShopModule }, parts);
+  const dependencies = { config, messenger, logger, meter: silentMeter, instanceId: 'r1' };
+  const application = await startModule({ module: ShopModule }, dependencies);
   const ask = (subject: string, item: string): unknown =>
     served
       .get(subject)

@@ -16,7 +16,7 @@ export const STORE = Symbol('Store');
 /** `OpenedStore.requests`. */
 export const STORE_REQUESTS = Symbol('StoreRequests');
 
-export interface ModuleParts {
+export interface ModuleOptions {
   readonly config: object;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
@@ -32,7 +32,7 @@ export interface RunningApplication {
 /** Resolves when the module's `onApplicationBootstrap` hooks have. Closing answers the pending requests, then runs its shutdown hooks. */
 export async function startModule(
   module: DynamicModule,
-  { config, messenger, logger, meter, instanceId }: ModuleParts,
+  { config, messenger, logger, meter, instanceId }: ModuleOptions,
 ): Promise<RunningApplication> {
   const strategy = new ServiceTransport(messenger, instanceId);
   const providers = [

@@ -5,7 +5,7 @@ import { openTraces } from '@skein/telemetry';
 import type { CommonConfiguration } from './configuration';
 import type { ServiceLogger } from './logging';
 
-interface TracesParts {
+interface TracesOptions {
   readonly common: CommonConfiguration;
   readonly messenger: Messenger;
   readonly logger: ServiceLogger;
@@ -17,7 +17,7 @@ interface TracesParts {
 /** Returns a function that sends the remaining traces and stops. */
 export async function startTraces(
   name: string,
-  { common, messenger, logger, version, instance }: TracesParts,
+  { common, messenger, logger, version, instance }: TracesOptions,
 ): Promise<() => Promise<void>> {
   const url = collectorOf(common);
   if (url === undefined) return () => Promise.resolve();

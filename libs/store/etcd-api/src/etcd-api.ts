@@ -244,9 +244,9 @@ export class EtcdApi {
     call.on('cancelled', () => gone.abort());
     const send = async (): Promise<void> => {
       await this.callers.demand('admin', call.metadata);
-      for await (const part of snapshot(this.ports.backup, this.headers, etcdVersion)) {
+      for await (const chunk of snapshot(this.ports.backup, this.headers, etcdVersion)) {
         gone.signal.throwIfAborted();
-        if (!call.write(part)) await once(call, 'drain', gone);
+        if (!call.write(chunk)) await once(call, 'drain', gone);
       }
       call.end();
     };

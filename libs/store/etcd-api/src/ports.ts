@@ -1,7 +1,7 @@
 // What the API needs from the replica in whose process it runs.
 
 import type { backupContract, ReplyOf, RequestOf, Role, rangeContract } from '@skein/contracts';
-import type { BackupPart, StoreMessenger } from '@skein/store-client';
+import type { BackupChunk, StoreMessenger } from '@skein/store-client';
 
 export interface MemberState {
   readonly clusterId: string;
@@ -33,7 +33,7 @@ export interface EtcdApiPorts {
     request: RequestOf<typeof rangeContract>,
   ) => Promise<ReplyOf<typeof rangeContract>>;
   /** A part of a backup of this replica. */
-  readonly backup: (request: RequestOf<typeof backupContract>) => Promise<BackupPart>;
+  readonly backup: (request: RequestOf<typeof backupContract>) => Promise<BackupChunk>;
   /** The role of an API token. `undefined`: not a valid token. `null` instead of the function: clients need no token. */
   readonly roleOf: ((token: string) => Promise<Role | undefined>) | null;
 }

@@ -2,14 +2,14 @@
 
 import type { backupContract, RequestOf } from '@skein/contracts';
 import type { SnapshotResponse } from '@skein/etcd-protocol';
-import { backupFile, type BackupPart } from '@skein/store-client';
+import { backupFile, type BackupChunk } from '@skein/store-client';
 import type { Headers } from './headers';
 
 /** etcdctl takes a file as complete if its size has this remainder: that of etcd's own, which end with a checksum. */
 const expected = { divisor: 512, remainder: 32 } as const;
 
 export async function* snapshot(
-  fetch: (request: RequestOf<typeof backupContract>) => Promise<BackupPart>,
+  fetch: (request: RequestOf<typeof backupContract>) => Promise<BackupChunk>,
   headers: Headers,
   version: string,
 ): AsyncGenerator<SnapshotResponse, void> {

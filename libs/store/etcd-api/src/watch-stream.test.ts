@@ -181,8 +181,8 @@ describe('a watch stream', () => {
     }));
     await store.txn({ success });
     await settled();
-    const parts = responses.slice(1).map(({ events, fragment }) => [events.length, fragment]);
-    expect(parts).toEqual([
+    const chunks = responses.slice(1).map(({ events, fragment }) => [events.length, fragment]);
+    expect(chunks).toEqual([
       [5, true],
       [5, true],
       [2, false],

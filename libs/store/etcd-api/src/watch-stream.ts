@@ -179,9 +179,9 @@ export class WatchStream {
   ): void {
     const header = this.headers.at(revision);
     const events = revisions.flatMap((each) => each.events.map(eventOf));
-    const parts = fragment ? partsOf(events) : [events];
-    for (const [at, part] of parts.entries()) {
-      this.send({ header, watchId, events: part, fragment: at < parts.length - 1 });
+    const chunks = fragment ? chunksOf(events) : [events];
+    for (const [at, chunk] of chunks.entries()) {
+      this.send({ header, watchId, events: chunk, fragment: at < chunks.length - 1 });
     }
   }
 
@@ -316,17 +316,17 @@ function eventOf({ type, kv, previous }: StoreEvent): Event {
   };
 }
 
-function partsOf(events: readonly Event[]): Event[][] {
-  const parts: Event[][] = [];
+function chunksOf(events: readonly Event[]): Event[][] {
+  const chunks: Event[][] = [];
   let size = Infinity;
   for (const event of events) {
     const bytes = Event.encode(event).finish().length + 8;
     if (size + bytes > fragmentBytes) {
-      parts.push([]);
+      chunks.push([]);
       size = 0;
     }
-    parts.at(-1)?.push(event);
+    chunks.at(-1)?.push(event);
     size += bytes;
   }
-  return parts;
+  return chunks;
 }

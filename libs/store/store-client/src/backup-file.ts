@@ -12,22 +12,24 @@ import {
   type SealedKeys,
 } from '@skein/contracts';
 
-export type BackupPart = ReplyOf<typeof backupContract>;
+export type BackupChunk = ReplyOf<typeof backupContract>;
 /** Returns the cluster's secrets for the last line, bound to the checksum of the state. */
 export type Seal = (checksum: string) => SealedKeys;
 
-/** `next`: fetches the part at this offset, which is called only when the earlier ones were taken. */
+/**
+ * `next`: fetches the chunk at this offset, which is called only when the earlier ones were taken.
+ */
 export async function* backupFile(
-  first: BackupPart,
-  next: (backup: string, offset: number) => Promise<BackupPart>,
+  first: BackupChunk,
+  next: (backup: string, offset: number) => Promise<BackupChunk>,
   seal?: Seal,
 ): AsyncGenerator<Uint8Array, void> {
   const sha256 = createHash('sha256');
   yield backupOpening(first.header);
   let offset = 0;
-  for (let part = first; ; part = await next(first.backup, offset)) {
-    const data = Buffer.from(part.data, 'base64');
-    if (part.offset !== offset)
+  for (let chunk = first; ; chunk = await next(first.backup, offset)) {
+    const data = Buffer.from(chunk.data, 'base64');
+    if (chunk.offset !== offset)
       throw new SkeinError('internal', 'received parts of a backup out of order');
     if (data.length > 0) {
       sha256.update(data);
@@ -35,9 +37,9 @@ export async function* backupFile(
       yield backupFrameHead(data.length);
       yield data;
     }
-    if (part.done) {
+    if (chunk.done) {
       const digest = sha256.digest('hex');
-      if (part.size !== offset || part.sha256 !== digest) {
+      if (chunk.size !== offset || chunk.sha256 !== digest) {
         throw new SkeinError('internal', 'a backup has a wrong checksum');
       }
       yield backupEnding({ size: offset, sha256: digest, sealedKeys: seal?.(digest) });

@@ -10,4 +10,4 @@ export { WatchReader, type WatchUpdate } from './watch-reader';
 export { parseValue, readAll } from './read-all';
 export { callWithRetry, LeaderSignal } from './retry';
 export { readResults } from './lost-results';
-export { backupFile, type BackupPart, type Seal } from './backup-file';
+export { backupFile, type BackupChunk, type Seal } from './backup-file';

@@ -1,5 +1,6 @@
-// Reads the messages of a watch and returns each revision once, in order and whole. Messages may be lost, repeated, or contain only a part
-// of a large revision. Pure: the caller opens the watch again when a message is missing.
+// Reads the messages of a watch and returns each revision once, in order and whole. Messages may be
+// lost, repeated, or contain only a chunk of a large revision. Pure: the caller opens the watch
+// again when a message is missing.
 
 import type { KeyValue, RevisionEvents, WatchMessage } from '@skein/contracts';
 
@@ -12,10 +13,10 @@ export interface WatchUpdate {
 }
 
 export class WatchReader {
-  /** A revision of which only the first `partCount` parts have arrived. */
+  /** A revision of which only the first `chunkCount` chunks have arrived. */
   private partial: RevisionEvents | undefined;
-  private partCount = 0;
-  /** Came in the last part, and belongs to the next event. */
+  private chunkCount = 0;
+  /** Came in the last chunk, and belongs to the next event. */
   private previous: KeyValue | undefined;
 
   /** `seen`: last revision read. Undefined until a watch that starts at the current revision knows that revision. */
@@ -35,25 +36,25 @@ export class WatchReader {
   /** To be called when the watch is opened again. It then starts with a whole revision. */
   restart(): void {
     this.partial = undefined;
-    this.partCount = 0;
+    this.chunkCount = 0;
     this.previous = undefined;
   }
 
   private wholeRevisions(message: EventsOrProgress): RevisionEvents[] | null {
-    const { partial, partCount, previous } = this;
+    const { partial, chunkCount, previous } = this;
     this.restart();
     if (message.kind === 'progress') return partial === undefined ? [] : null;
     const [first, ...rest] = message.revisions;
     const isNext = partial === undefined || first?.revision === partial.revision;
-    // Managers of version 0.1 do not number the parts.
-    if (!isNext || (message.part ?? partCount + 1) !== partCount + 1) return null;
+    // Managers of version 0.1 do not number the chunks.
+    if (!isNext || (message.part ?? chunkCount + 1) !== chunkCount + 1) return null;
     if (first === undefined) return [];
     const [event] = first.events;
     if (previous !== undefined && event !== undefined) event.previous = previous;
     const joined = partial === undefined ? first : joinedWith(partial, first.events);
     if (joined.revision <= message.through) return [joined, ...rest];
     this.partial = joined;
-    this.partCount = partCount + 1;
+    this.chunkCount = chunkCount + 1;
     this.previous = message.previous;
     return [];
   }

@@ -10,12 +10,12 @@ interface Put {
   readonly key: string;
   readonly path: string;
   /** Index of the operation in its branch. Keys within one operation were checked when it was added. */
-  part: number;
+  position: number;
 }
 interface Deletion {
   readonly span: Span;
   readonly path: string;
-  part: number;
+  position: number;
 }
 
 export function writesFault(request: TransactionOperation): Fault {
@@ -33,8 +33,8 @@ class Footprint {
   /** Adds the writes of a branch after checking the branch itself. */
   private branch(operations: readonly Operation[], path: string): Fault {
     const own = new Footprint();
-    for (const [part, operation] of operations.entries()) {
-      const fault = own.operation(operation, `${path}${part}.`, part);
+    for (const [position, operation] of operations.entries()) {
+      const fault = own.operation(operation, `${path}${position}.`, position);
       if (fault !== undefined) return fault;
     }
     const fault = operations.length > 1 ? own.overlap() : undefined;
@@ -43,32 +43,34 @@ class Footprint {
     return fault;
   }
 
-  private operation(operation: Operation, path: string, part: number): Fault {
-    if (operation.type === 'put') this.puts.push({ key: operation.key, path, part });
-    if (operation.type === 'delete') this.deletions.push({ span: spanOf(operation), path, part });
+  private operation(operation: Operation, path: string, position: number): Fault {
+    if (operation.type === 'put') this.puts.push({ key: operation.key, path, position });
+    if (operation.type === 'delete')
+      this.deletions.push({ span: spanOf(operation), path, position });
     if (operation.type !== 'txn') return undefined;
     const inner = new Footprint();
     const fault = inner.transaction(operation, path);
-    this.puts.push(...inner.puts.map((put) => ({ ...put, part })));
-    this.deletions.push(...inner.deletions.map((deletion) => ({ ...deletion, part })));
+    this.puts.push(...inner.puts.map((put) => ({ ...put, position })));
+    this.deletions.push(...inner.deletions.map((deletion) => ({ ...deletion, position })));
     return fault;
   }
 
   private overlap(): Fault {
     const puts = this.puts.sort((one, other) =>
-      one.key < other.key ? -1 : one.key > other.key ? 1 : one.part - other.part,
+      one.key < other.key ? -1 : one.key > other.key ? 1 : one.position - other.position,
     );
     for (const [at, put] of puts.entries()) {
       const before = puts[at - 1];
-      if (before?.key === put.key && before.part !== put.part) return twice(put.key, put.path);
+      if (before?.key === put.key && before.position !== put.position)
+        return twice(put.key, put.path);
     }
-    for (const { span, path, part } of this.deletions) {
+    for (const { span, path, position } of this.deletions) {
       const from = span.single ? span.key : span.from;
       const first = search(0, puts.length, (at) => (puts[at]?.key ?? '') < from);
       for (let at = first; at < puts.length; at += 1) {
         const put = puts[at];
         if (put === undefined || !spanHolds(span, put.key)) break;
-        if (put.part !== part) return twice(put.key, path);
+        if (put.position !== position) return twice(put.key, path);
       }
     }
     return undefined;

@@ -65,7 +65,7 @@ export interface SnapshotRecord {
 /** Takes bytes in pieces of any size and returns complete records. */
 export class RecordReader {
   private crc = 0;
-  private parts: Uint8Array[] = [];
+  private chunks: Uint8Array[] = [];
   private held = 0;
   /** Number of bytes needed for the next complete record. */
   private needed = headBytes;
@@ -81,7 +81,7 @@ export class RecordReader {
       this.keep(piece.slice());
       return;
     }
-    const bytes = this.parts.length === 0 ? piece : joined([...this.parts, piece]);
+    const bytes = this.chunks.length === 0 ? piece : joined([...this.chunks, piece]);
     let at = 0;
     for (;;) {
       const length = lengthAt(bytes, at);
@@ -90,14 +90,14 @@ export class RecordReader {
       yield this.record(bytes.subarray(at, at + this.needed));
       at += this.needed;
     }
-    this.parts = [];
+    this.chunks = [];
     this.held = 0;
     if (at < bytes.length) this.keep(bytes.slice(at));
   }
 
-  private keep(part: Uint8Array): void {
-    this.parts.push(part);
-    this.held += part.length;
+  private keep(chunk: Uint8Array): void {
+    this.chunks.push(chunk);
+    this.held += chunk.length;
   }
 
   private record(bytes: Uint8Array): SnapshotRecord {
@@ -126,12 +126,12 @@ function lengthAt(bytes: Uint8Array, at: number): number | undefined {
   return length;
 }
 
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+export function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
+  for (const chunk of chunks) {
+    bytes.set(chunk, at);
+    at += chunk.length;
   }
   return bytes;
 }

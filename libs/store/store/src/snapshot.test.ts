@@ -136,7 +136,7 @@ describe('snapshot', () => {
       records.push(bytes.slice(at, at + length));
       at += length;
     }
-    const join = (parts: Uint8Array[]) => new Uint8Array(parts.flatMap((part) => [...part]));
+    const join = (chunks: Uint8Array[]) => new Uint8Array(chunks.flatMap((chunk) => [...chunk]));
     const [first, second, third, ...rest] = records as [Uint8Array, Uint8Array, Uint8Array];
     expect(errorOf(() => restored(join([first, third, ...rest])))).toBeDefined();
     expect(errorOf(() => restored(join([first, third, second, ...rest])))).toBeDefined();
@@ -204,7 +204,7 @@ describe('state hash', () => {
 });
 
 describe('checksum', () => {
-  it('is the standard CRC-32 and can be calculated in parts', () => {
+  it('is the standard CRC-32 and can be calculated in chunks', () => {
     const text = new TextEncoder().encode('123456789');
     expect(crc32(text)).toBe(0xcbf43926);
     expect(crc32(text.subarray(4), crc32(text.subarray(0, 4)))).toBe(0xcbf43926);

@@ -29,8 +29,8 @@ export function AddressGrid(props: {
 }) {
   const { subnet, holdings, nameOf, onLook } = props;
   const [path, setPath] = useState<readonly string[]>([]);
-  const part = path.at(-1) ?? subnet.cidr;
-  const map = useMemo(() => addressMap(subnet, part, holdings), [subnet, part, holdings]);
+  const range = path.at(-1) ?? subnet.cidr;
+  const map = useMemo(() => addressMap(subnet, range, holdings), [subnet, range, holdings]);
   const cellOf = (cell: Cell): Shown => {
     const { endpointId, reservedAs, host } = cell.holding ?? {};
     const who = endpointId === undefined ? (reservedAs ?? '') : nameOf(endpointId);
@@ -44,7 +44,7 @@ export function AddressGrid(props: {
           <button
             key={each}
             className="crumb mono"
-            disabled={each === part}
+            disabled={each === range}
             onClick={() => setPath(path.slice(0, index))}
           >
             {each}
@@ -57,8 +57,8 @@ export function AddressGrid(props: {
         </span>
       </p>
       <Cells
-        key={part}
-        name={`Addresses of ${part}`}
+        key={range}
+        name={`Addresses of ${range}`}
         count={map.kind === 'cells' ? map.cells.length : map.blocks.length}
         cell={(index) =>
           map.kind === 'cells'
@@ -67,7 +67,7 @@ export function AddressGrid(props: {
         }
         onLook={(index) => map.kind === 'cells' && onLook?.(map.cells[index]?.address ?? '')}
         onOpen={(index) =>
-          map.kind === 'blocks' && setPath([...path, map.blocks[index]?.cidr ?? part])
+          map.kind === 'blocks' && setPath([...path, map.blocks[index]?.cidr ?? range])
         }
       />
     </div>

@@ -3,9 +3,9 @@
 import { useEffect, useState } from 'react';
 import { SkeinError, type ReplyOf, type addressHistoryContract } from '@skein/contracts';
 import { useSource } from '../../gateway/live-context';
-import { Nothing } from '../../parts/card';
-import { StateMark } from '../../parts/state-mark';
-import { dateText } from '../../parts/time';
+import { Nothing } from '../../components/card';
+import { StateMark } from '../../components/state-mark';
+import { dateText } from '../../components/time';
 
 type Story = ReplyOf<typeof addressHistoryContract>;
 type Holder = Story['holders'][number];

@@ -1,17 +1,17 @@
 // The hosts: their state, endpoints and programmed revision, and the reachability between them.
 
 import { drainHost, undrainHost } from '../../actions/host-actions';
-import { Permitted, useActions, type Actions } from '../../parts/actions';
-import { Card, Figures, Nothing } from '../../parts/card';
-import { useFound } from '../../parts/selection';
-import { StateMark } from '../../parts/state-mark';
-import { agoText, dateText, useNow } from '../../parts/time';
+import { Permitted, useActions, type Actions } from '../../components/actions';
+import { Card, Figures, Nothing } from '../../components/card';
+import { useFound } from '../../components/selection';
+import { StateMark } from '../../components/state-mark';
+import { agoText, dateText, useNow } from '../../components/time';
 import { useInterest, useLive, useSource } from '../../gateway/live-context';
 import type { Heard, Reachability } from '../../gateway/live';
 import { byName, isSuspended, type Host, type World } from '../../model/world';
 import { isLargeMatrix, ReachabilityMatrix } from './reachability-matrix';
 import '../../style/hosts.css';
-import { ListTable, RowButton } from '../../parts/table';
+import { ListTable, RowButton } from '../../components/table';
 
 export default function HostsView() {
   useInterest('hosts');

@@ -1,9 +1,9 @@
 // The reachability between hosts in the overlay, tested from the host of the row to the host of the column.
 
 import { Fragment } from 'react';
-import { Loading, Nothing } from '../../parts/card';
+import { Loading, Nothing } from '../../components/card';
 import type { Reachability } from '../../gateway/live';
-import { Table } from '../../parts/table';
+import { Table } from '../../components/table';
 
 type Pair = Reachability['pairs'][number];
 

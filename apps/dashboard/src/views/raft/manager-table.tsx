@@ -3,12 +3,12 @@
 import type { GatewayClient } from '@skein/gateway-client';
 import { useSource } from '../../gateway/live-context';
 import type { Manager, Raft } from '../../model/raft';
-import { noResult, type Action } from '../../parts/action-dialog';
-import { useActions } from '../../parts/actions';
-import { useFound } from '../../parts/selection';
-import { StateMark, type Tone } from '../../parts/state-mark';
+import { noResult, type Action } from '../../components/action-dialog';
+import { useActions } from '../../components/actions';
+import { useFound } from '../../components/selection';
+import { StateMark, type Tone } from '../../components/state-mark';
 import { roleWord } from './raft-ring';
-import { ListTable, RowButton } from '../../parts/table';
+import { ListTable, RowButton } from '../../components/table';
 
 export function ManagerTable({ raft }: { readonly raft: Raft }) {
   const { client } = useSource();

@@ -1,12 +1,12 @@
 // The live state of the managers: leader, replication of the log, elections, and tolerated failures.
 
-import { Permitted } from '../../parts/actions';
-import { Card, Figures, Loading } from '../../parts/card';
-import { StateLine } from '../../parts/state-mark';
-import { dateText, durationText, timeText } from '../../parts/time';
+import { Permitted } from '../../components/actions';
+import { Card, Figures, Loading } from '../../components/card';
+import { StateLine } from '../../components/state-mark';
+import { dateText, durationText, timeText } from '../../components/time';
 import { useInterest, useLive } from '../../gateway/live-context';
 import { commitRates, quorumMargin, type Election, type Raft } from '../../model/raft';
-import { LineChart } from '../../parts/line-chart';
+import { LineChart } from '../../components/line-chart';
 import { LogStrips } from './log-strips';
 import { ManagerTable } from './manager-table';
 import { RaftRing } from './raft-ring';

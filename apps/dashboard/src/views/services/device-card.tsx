@@ -2,10 +2,10 @@
 
 import type { DeviceView } from '@skein/contracts';
 import { usePolled, type Poll } from '../../gateway/use-polled';
-import { Card } from '../../parts/card';
-import { StateMark } from '../../parts/state-mark';
-import { FoundTable } from '../../parts/table';
-import { agoText, dateText, useNow } from '../../parts/time';
+import { Card } from '../../components/card';
+import { StateMark } from '../../components/state-mark';
+import { FoundTable } from '../../components/table';
+import { agoText, dateText, useNow } from '../../components/time';
 
 /** A handshake causes no event. */
 const poll: Poll<readonly DeviceView[]> = {

@@ -4,9 +4,9 @@ import type { ServiceView } from '@skein/contracts';
 import { reasonText, serviceWarnings } from '@skein/gateway-client';
 import { formatServiceCheck } from '@skein/share';
 import type { World } from '../../model/world';
-import { Card, Nothing } from '../../parts/card';
-import { StateLine, StateMark } from '../../parts/state-mark';
-import { ListTable } from '../../parts/table';
+import { Card, Nothing } from '../../components/card';
+import { StateLine, StateMark } from '../../components/state-mark';
+import { ListTable } from '../../components/table';
 
 export function ServiceDetails(props: { readonly service: ServiceView; readonly world: World }) {
   const { service, world } = props;

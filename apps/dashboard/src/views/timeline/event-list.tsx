@@ -5,9 +5,9 @@ import type { Author, HistoryEvent } from '@skein/contracts';
 import { authorText } from '@skein/gateway-client';
 import { useLive } from '../../gateway/live-context';
 import { eventText } from '../../model/event-text';
-import { FoundRows } from '../../parts/found-rows';
-import { useSelection } from '../../parts/selection';
-import { dateText } from '../../parts/time';
+import { FoundRows } from '../../components/found-rows';
+import { useSelection } from '../../components/selection';
+import { dateText } from '../../components/time';
 
 const shownAfter = 8;
 

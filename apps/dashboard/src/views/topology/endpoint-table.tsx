@@ -11,10 +11,10 @@ import {
   type Endpoint,
   type World,
 } from '../../model/world';
-import { Permitted, useActions } from '../../parts/actions';
-import { Card, Nothing } from '../../parts/card';
-import { StateMark } from '../../parts/state-mark';
-import { FoundTable, RowButton } from '../../parts/table';
+import { Permitted, useActions } from '../../components/actions';
+import { Card, Nothing } from '../../components/card';
+import { StateMark } from '../../components/state-mark';
+import { FoundTable, RowButton } from '../../components/table';
 
 export function EndpointCard(props: {
   readonly world: World;

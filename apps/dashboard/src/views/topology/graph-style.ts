@@ -2,7 +2,7 @@
 
 import type { StylesheetJson } from 'cytoscape';
 import { labelSize } from '../../model/placement';
-import { themeColor } from '../../parts/theme';
+import { themeColor } from '../../components/theme';
 
 export function graphStyle(): StylesheetJson {
   const ink = themeColor('ink');

@@ -4,10 +4,10 @@ import { egressSentence } from '@skein/share';
 import { useSource } from '../../gateway/live-context';
 import { createNetwork, deleteNetwork } from '../../actions/network-actions';
 import { byName, type Network, type World } from '../../model/world';
-import { Permitted, useActions } from '../../parts/actions';
-import { Card } from '../../parts/card';
-import { NoNetworks } from '../../parts/no-networks';
-import { ListTable, RowButton } from '../../parts/table';
+import { Permitted, useActions } from '../../components/actions';
+import { Card } from '../../components/card';
+import { NoNetworks } from '../../components/no-networks';
+import { ListTable, RowButton } from '../../components/table';
 
 export function NetworkCard({ world }: { readonly world: World }) {
   const { client } = useSource();

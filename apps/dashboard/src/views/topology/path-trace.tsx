@@ -5,8 +5,8 @@ import { tryConnection } from '../../actions/connection-actions';
 import { useSource } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import type { Endpoint } from '../../model/world';
-import { Permitted, useActions } from '../../parts/actions';
-import { StateLine, StateMark } from '../../parts/state-mark';
+import { Permitted, useActions } from '../../components/actions';
+import { StateLine, StateMark } from '../../components/state-mark';
 
 type Explained = ReplyOf<typeof explainContract>;
 

@@ -8,7 +8,7 @@ import { networkColors } from '../../model/palette';
 import { margin, place, type Placement } from '../../model/placement';
 import type { Rates } from '../../model/traffic';
 import type { World } from '../../model/world';
-import { themeColor, useThemeCount } from '../../parts/theme';
+import { themeColor, useThemeCount } from '../../components/theme';
 import { elementsOf } from './graph-elements';
 import { graphStyle } from './graph-style';
 

@@ -3,9 +3,9 @@
 import { useState } from 'react';
 import { useInterest, useLive } from '../../gateway/live-context';
 import { byName, containerName, networkName, type Endpoint, type World } from '../../model/world';
-import { Card, Nothing } from '../../parts/card';
-import { NetworkLegend } from '../../parts/network-legend';
-import { useSelection } from '../../parts/selection';
+import { Card, Nothing } from '../../components/card';
+import { NetworkLegend } from '../../components/network-legend';
+import { useSelection } from '../../components/selection';
 import { tunnelsOf } from '../../model/placement';
 import { EndpointCard } from './endpoint-table';
 import { mostTunnels } from './graph-elements';

@@ -107,9 +107,9 @@ export class HostEndpoints {
       describe: (description) => this.describe(description),
     };
     this.cluster = new ClusterAccess(this.side, options);
-    const parts = { ...options, side: this.side, cluster: this.cluster };
-    this.#idle = new IdleAddresses(parts);
-    this.attaches = new RegistryAttaches(parts);
+    const dependencies = { ...options, side: this.side, cluster: this.cluster };
+    this.#idle = new IdleAddresses(dependencies);
+    this.attaches = new RegistryAttaches(dependencies);
   }
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
@@ -465,8 +465,8 @@ export class HostEndpoints {
     await this.#demandShareFor(endpointId, noLimit);
     // The share of a slow host may still lack a new endpoint.
     if (own.find(endpointId) === undefined) {
-      const { reply, shortage } = await sendWhatFits(said, (part) =>
-        messenger.request(describeOwnContract, { host, network, endpointId, ...part }),
+      const { reply, shortage } = await sendWhatFits(said, (fitting) =>
+        messenger.request(describeOwnContract, { host, network, endpointId, ...fitting }),
       );
       if (shortage !== undefined) throw shortage;
       return reply.taken;

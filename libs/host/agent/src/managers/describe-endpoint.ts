@@ -27,14 +27,14 @@ export function mayPass(error: SkeinError): boolean {
  */
 export async function sendWhatFits<Reply>(
   description: EndpointDescription,
-  send: (part: EndpointDescription) => Promise<Reply>,
+  send: (fitting: EndpointDescription) => Promise<Reply>,
 ): Promise<{ readonly reply: Reply; readonly shortage: SkeinError | undefined }> {
   const { name, service: _service, aliases: _aliases, ...unnamed } = description;
   let shortage: SkeinError | undefined;
   // A name that several containers share is a service too.
-  for (const part of [description, { ...unnamed, name }]) {
+  for (const fitting of [description, { ...unnamed, name }]) {
     try {
-      return { reply: await send(part), shortage };
+      return { reply: await send(fitting), shortage };
     } catch (thrown) {
       const error = SkeinError.from(thrown);
       if (!['pool_exhausted', 'limit_reached'].includes(error.code)) throw thrown;

@@ -4,7 +4,7 @@ import { Waiters } from '@skein/basics';
 import { managersTooOld, SkeinError, type Share } from '@skein/contracts';
 import { digestOf, lacksSnapshotMarks } from '@skein/share';
 import type { Needs } from '../needs';
-import { PushParts } from '../share/share-intake';
+import { PushChunks } from '../share/share-intake';
 import type { ProgramReply, ProgramRequest, Push } from '../share/share-intake';
 import type { HostStatus } from './host-status';
 
@@ -16,7 +16,7 @@ export interface PushGateOptions extends Needs<'committed' | 'mailbox' | 'time'>
 const registrationWaitMs = 500;
 
 export class PushGate {
-  readonly #parts = new PushParts();
+  readonly #chunks = new PushChunks();
   readonly #waiters: Waiters;
   #isRegistered = false;
   #minRevision = 0;
@@ -54,7 +54,7 @@ export class PushGate {
     await this.#post({ kind: 'snapshot', revision, digest: digestOf(share), share });
   }
 
-  /** Answers a part of a push at once, and the last part when the whole push is programmed. */
+  /** Answers a chunk of a push at once, and the last chunk when the whole push is programmed. */
   async program(request: ProgramRequest): Promise<ProgramReply> {
     const { status } = this.options;
     if (!this.#isRegistered && !this.isClosed)
@@ -64,7 +64,7 @@ export class PushGate {
       throw new SkeinError('unavailable', 'The agent has not registered yet');
     // A registry that has just taken over may push before a heartbeat has asked for its version.
     if (lacksSnapshotMarks(request)) throw managersTooOld();
-    const push = request.revision < this.#minRevision ? null : this.#parts.take(request);
+    const push = request.revision < this.#minRevision ? null : this.#chunks.take(request);
     if (push === null) return status.reply({ snapshotWanted: true });
     return typeof push === 'number' ? status.reply({ partsHeld: push }) : this.#post(push);
   }

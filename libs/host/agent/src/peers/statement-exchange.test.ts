@@ -40,9 +40,9 @@ const link = { aloneSince: 1, isOverdue: () => true };
 function hostOf(hostId: string, endpoints: ShareEndpoint[]) {
   const sent: Uint8Array[] = [];
   const committed = new ShareIntake();
-  const parts = { hostId, committed, saved: [], link, mailbox: { post: nothing } };
-  const own = new OwnUses({ ...parts, writer: 'now', hasRebooted: false });
-  const heard = new HeardUses(parts);
+  const dependencies = { hostId, committed, saved: [], link, mailbox: { post: nothing } };
+  const own = new OwnUses({ ...dependencies, writer: 'now', hasRebooted: false });
+  const heard = new HeardUses(dependencies);
   const current = new CurrentShare(committed, [own, heard]);
   const program = async (): Promise<void> => {
     current.advance();

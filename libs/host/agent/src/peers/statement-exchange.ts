@@ -15,9 +15,9 @@ import {
   decodeFrame,
   encodeFrame,
   none,
-  partLengthIn,
+  chunkLengthIn,
   type Hello,
-  type Part,
+  type Chunk,
 } from './exchange-frame';
 import type { HeardUses } from '../share/heard-uses';
 import { statementSchema, type Objection } from '../share/statement';
@@ -62,7 +62,7 @@ interface Peer extends Receiver {
   greetedAtMs: number;
   heardAtMs?: number;
   /** The parts of its statement that have arrived, in order. */
-  begun?: { readonly version: string; readonly parts: string[] } | undefined;
+  begun?: { readonly version: string; readonly chunks: string[] } | undefined;
 }
 
 interface Prepared {
@@ -76,8 +76,8 @@ const roundMs = 1_000;
 const peersPerRound = 256;
 /** A peer that has asked within this time is told of changes. */
 const askedForMs = 3_000;
-/** Parts that are sent without an answer. They fit into a socket's buffer. */
-const windowParts = 32;
+/** Chunks that are sent without an answer. They fit into a socket's buffer. */
+const windowChunks = 32;
 /** While a container waits for the other hosts, lost frames are repeated this often. */
 const hurriedMs = 100;
 /** A start waits this long for a host that answers, as it does with a manager. */
@@ -149,7 +149,7 @@ export class StatementExchange {
     const peer = frame && this.#allPeers().get(`${networkId} ${address}`);
     if (!frame || !peer || this.#isStopped || !this.#isProgrammed) return;
     peer.heardAtMs = this.options.time.monotonicMs();
-    if (frame.kind === 'part') this.#takePart(peer, frame);
+    if (frame.kind === 'part') this.#takeChunk(peer, frame);
     else this.#takeHello(peer, frame);
   }
 
@@ -204,54 +204,54 @@ export class StatementExchange {
   #greet(peer: Peer, kind: Hello['kind']): void {
     const { time } = this.options;
     const yours = peer.heard?.version ?? none;
-    const { version: begun = none, parts = [] } = peer.begun ?? {};
+    const { version: begun = none, chunks = [] } = peer.begun ?? {};
     if (kind === 'hello') peer.greetedAtMs = time.monotonicMs();
     this.#send(peer, {
       kind,
       mine: this.#statementFor(peer).version,
       yours,
       begun,
-      partsHeld: parts.length,
+      chunksHeld: chunks.length,
     });
   }
 
-  #takeHello(peer: Peer, { kind, mine, yours, begun, partsHeld }: Hello): void {
+  #takeHello(peer: Peer, { kind, mine, yours, begun, chunksHeld }: Hello): void {
     const { revived, time } = this.options;
     if (peer.heard?.version === mine) revived.answered(peer.host);
     peer.has = yours;
     const { version } = this.#statementFor(peer);
-    if (yours !== version) this.#sendParts(peer, begun === version ? partsHeld : 0);
+    if (yours !== version) this.#sendChunks(peer, begun === version ? chunksHeld : 0);
     this.#waiters.check();
     if (kind !== 'hello') return;
     peer.askedAtMs = this.#askedAtMs = time.monotonicMs();
     this.#greet(peer, 'reply');
   }
 
-  #sendParts(peer: Peer, from: number): void {
+  #sendChunks(peer: Peer, from: number): void {
     const prepared = this.#statementFor(peer);
     const sealed = (prepared.sealed ??= this.options.sealing.seal(prepared.text));
     const network = this.options.current.share.networks.find(({ id }) => id === peer.networkId);
-    // If the length changes between two parts, the peer cannot open the seal, and asks again.
-    const partLength = partLengthIn(network?.pathMtu ?? network?.mtu);
-    const count = Math.ceil(sealed.length / partLength);
-    for (let index = from; index < Math.min(count, from + windowParts); index += 1) {
-      const text = sealed.slice(index * partLength, (index + 1) * partLength);
+    // If the length changes between two chunks, the peer cannot open the seal, and asks again.
+    const chunkLength = chunkLengthIn(network?.pathMtu ?? network?.mtu);
+    const count = Math.ceil(sealed.length / chunkLength);
+    for (let index = from; index < Math.min(count, from + windowChunks); index += 1) {
+      const text = sealed.slice(index * chunkLength, (index + 1) * chunkLength);
       this.#send(peer, { kind: 'part', version: prepared.version, index, count, text });
     }
   }
 
-  #takePart(peer: Peer, { version, index, count, text }: Part): void {
+  #takeChunk(peer: Peer, { version, index, count, text }: Chunk): void {
     const { own, heard, revived, current, sealing, mailbox, logger } = this.options;
     const { networkId, host } = peer;
     if (peer.heard?.version === version) return;
-    if (index === 0) peer.begun = { version, parts: [] };
-    if (peer.begun?.version !== version || peer.begun.parts.length !== index) return;
-    const { parts } = peer.begun;
-    parts.push(text);
-    if (parts.length < count)
-      return parts.length % windowParts === 0 ? this.#greet(peer, 'reply') : undefined;
+    if (index === 0) peer.begun = { version, chunks: [] };
+    if (peer.begun?.version !== version || peer.begun.chunks.length !== index) return;
+    const { chunks } = peer.begun;
+    chunks.push(text);
+    if (chunks.length < count)
+      return chunks.length % windowChunks === 0 ? this.#greet(peer, 'reply') : undefined;
     peer.begun = undefined;
-    const opened = sealing.open(parts.join('')) ?? '';
+    const opened = sealing.open(chunks.join('')) ?? '';
     const statement = tryOr(() => statementSchema.parse(JSON.parse(opened)), undefined);
     if (statement?.host !== host || statement.networkId !== networkId)
       return logger.debug({ host, networkId }, 'ignored a statement that cannot be read');
@@ -271,7 +271,7 @@ export class StatementExchange {
     );
   }
 
-  #send({ networkId, address }: Peer, frame: Hello | Part): void {
+  #send({ networkId, address }: Peer, frame: Hello | Chunk): void {
     const { peers, heartbeats } = this.options;
     if (this.#isProgrammed && !this.#isStopped && !heartbeats.isHeldBack)
       peers.send(networkId, address, encodeFrame(frame));

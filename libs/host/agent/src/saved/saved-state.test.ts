@@ -38,13 +38,13 @@ function opened(
     discard: () => void (disk.text = ''),
   };
   const loaded = loadState(file, { hostId, bootId });
-  const parts = {
+  const dependencies = {
     committed: { received: now },
     own: { records: [] },
     heard: { all: [] },
     link: {},
   };
-  return { saved: new SavedState({ hostId, bootId, file, loaded, ...parts }), loaded, disk };
+  return { saved: new SavedState({ hostId, bootId, file, loaded, ...dependencies }), loaded, disk };
 }
 
 /** The whole state, and a line that says that the container runs. */

@@ -40,7 +40,7 @@ function byItemizedKind<Value>(
 
 export type ProgramRequest = ParsedRequestOf<typeof programContract>;
 export type ProgramReply = ReplyOf<typeof programContract>;
-/** A complete push. PushParts joins those that were split. */
+/** A complete push. PushChunks joins those that were split. */
 export type Push = Exclude<ProgramRequest, { kind: 'part' }>;
 
 export class ShareIntake {
@@ -167,19 +167,22 @@ export class ShareIntake {
   }
 }
 
-type Part = Extract<ProgramRequest, { kind: 'part' }>;
+type Chunk = Extract<ProgramRequest, { kind: 'part' }>;
 
 /**
  * Joins a push that was split because it is too large for one message. Keeps the parts of one push at a time, and
  * returns it when it is complete.
  */
-export class PushParts {
-  /** All parts of one push, in order and without gaps. Kept after the last part, which may be repeated. */
-  #held: Part[] = [];
+export class PushChunks {
+  /**
+   * All chunks of one push, in order and without gaps. Kept after the last chunk, which may be
+   * repeated.
+   */
+  #held: Chunk[] = [];
 
   /**
-   * Returns the push once it is complete. A number: this many parts have arrived, and the next one is needed. Null: a
-   * newer push has replaced this one.
+   * Returns the push once it is complete. A number: this many chunks have arrived, and the next one
+   * is needed. Null: a newer push has replaced this one.
    */
   take(request: ProgramRequest): Push | number | null {
     if (request.kind !== 'part') return request;
@@ -194,20 +197,21 @@ export class PushParts {
   }
 }
 
-function isSamePush(one: Part, other: Part): boolean {
+function isSamePush(one: Chunk, other: Chunk): boolean {
   const names = ['fencing', 'base', 'revision', 'digest', 'parts'] as const;
   return names.every((name) => one[name] === other[name]);
 }
 
 /** Whether `one` is from an earlier registry or of an earlier revision than `other`. */
-function isOlder(one: Part, other: Part): boolean {
+function isOlder(one: Chunk, other: Chunk): boolean {
   const [fencing = 0, otherFencing = 0] = [one.fencing, other.fencing];
   return fencing === otherFencing ? one.revision < other.revision : fencing < otherFencing;
 }
 
-function joined(parts: readonly Part[], { fencing, base, revision, digest }: Part): Push {
+function joined(chunks: readonly Chunk[], { fencing, base, revision, digest }: Chunk): Push {
   const delta = emptyDelta();
-  for (const part of parts) for (const change of changesIn(part.delta)) addChange(delta, ...change);
+  for (const chunk of chunks)
+    for (const change of changesIn(chunk.delta)) addChange(delta, ...change);
   const head = { ...(fencing === undefined ? {} : { fencing }), revision, digest };
   if (base === undefined) return { kind: 'snapshot', ...head, share: delta.put };
   return { kind: 'delta', ...head, base, delta };

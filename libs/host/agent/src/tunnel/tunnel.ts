@@ -39,8 +39,11 @@ export interface TunnelOptions extends OwnKeysOptions {
   readonly time: Pick<Time, 'after' | 'monotonicMs'>;
 }
 
-/** Between readings of the handshakes. While one is awaited, the pause is a part of the time since the last change. */
-const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, part: 1 / 4 } as const;
+/**
+ * Between readings of the handshakes. While one is awaited, the pause is a fraction of the time
+ * since the last change.
+ */
+const readEveryMs = { least: 15, most: 5_000, betweenSites: 1_000, fraction: 1 / 4 } as const;
 
 export class Tunnel {
   readonly paths: PathFinder;
@@ -221,9 +224,9 @@ export class Tunnel {
     this.#cancelReading?.();
     if (plan === undefined || this.#isStopped) return;
     const isSettled = plan.peers.every((peer) => this.#hasSettled(plan, peer));
-    const { least, betweenSites, part } = readEveryMs;
+    const { least, betweenSites, fraction } = readEveryMs;
     const most = plan.peers.some(({ isIndirect }) => isIndirect) ? betweenSites : readEveryMs.most;
-    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * part);
+    const soonMs = Math.max(least, (time.monotonicMs() - this.#programmedAt) * fraction);
     const read = async (): Promise<void> => {
       await this.#read();
       this.#noteHandshakes();

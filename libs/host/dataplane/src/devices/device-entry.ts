@@ -28,12 +28,12 @@ const remoteDevices = (family: Family): string => `sk-remote-devices-${family}`;
 const fromDevice = `iifname "${deviceLink}"`;
 const toDevice = `oifname "${deviceLink}"`;
 
-export const deviceEntry: Feature = (part, { self }) => {
-  if (part.type !== 'network' && part.type !== 'remote') return [];
-  const own = deviceHostOf(part.network, self);
+export const deviceEntry: Feature = (item, { self }) => {
+  if (item.type !== 'network' && item.type !== 'remote') return [];
+  const own = deviceHostOf(item.network, self);
   if (own === undefined) return [];
-  if (part.type === 'remote') return remoteDevice(part.netns, part.endpoint);
-  return [...link(part, own), ...guards(part), ...ruleCheck(part), ...trackingSettings(part.netns)];
+  if (item.type === 'remote') return remoteDevice(item.netns, item.endpoint);
+  return [...link(item, own), ...guards(item), ...ruleCheck(item), ...trackingSettings(item.netns)];
 };
 
 function link({ netns, network }: InNetwork, { hostKey, port }: DeviceHost): KernelObject[] {

@@ -4,7 +4,7 @@
 import type { Chain, Change, NamedSet } from '@skein/kernel';
 import { tunnelVxlanName, vethName, vxlanName } from '../names';
 import { vxlanMatch } from './paths';
-import type { Feature, HostedNetwork, NetworkPart } from '../share';
+import type { Feature, HostedNetwork, NetworkItem } from '../share';
 import { hasUplink } from '../uplink-plan';
 import { priorities } from '../marks';
 import { probePort } from './probes';
@@ -14,10 +14,10 @@ const own = { purpose: 'guard', table: 'bridge skein-guard' };
 const renewedRule = 'meta time';
 const toOtherHosts = (guard: Guard): string => `oifname ${vxlanMatch(guard)}`;
 
-export const fencing: Feature = (part) => {
-  if (part.type !== 'network' || part.network.onHostLoss !== 'fence') return [];
-  const { netns } = part;
-  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsOf(guardOf(part))];
+export const fencing: Feature = (item) => {
+  if (item.type !== 'network' || item.network.onHostLoss !== 'fence') return [];
+  const { netns } = item;
+  return [{ kind: 'table', netns, ...own }, setIn(netns), ...chainsOf(guardOf(item))];
 };
 
 interface Guard {
@@ -26,7 +26,7 @@ interface Guard {
   readonly hasTunnel?: true;
 }
 
-function guardOf({ netns, network, hasTunnel }: NetworkPart): Guard {
+function guardOf({ netns, network, hasTunnel }: NetworkItem): Guard {
   return { netns, ...(hasUplink(network) && { hasUplink: true }), ...(hasTunnel && { hasTunnel }) };
 }
 

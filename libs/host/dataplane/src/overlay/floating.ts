@@ -6,19 +6,19 @@ import type { KernelObject } from '@skein/kernel';
 import { floatingAddressesOf } from '@skein/share';
 import { isIpv6 } from '../address-text';
 import { vxlanMatch } from './paths';
-import type { Feature, KernelLimits, NetworkPart } from '../share';
+import type { Feature, KernelLimits, NetworkItem } from '../share';
 import { floodRows } from './overlay';
 import { chainsIn, elementIn, filterChain, setsIn } from '../tables';
 
 const own = { purpose: 'floating', table: 'bridge skein-floating', protects: 'nothing' } as const;
 
-export const floating: Feature = (part, settings) => {
-  if (part.type === 'host' || part.network.hasFloatingAddresses !== true) return [];
-  const place = { netns: part.netns, ...own };
-  if (part.type === 'network') return ofNetwork(part, settings);
-  if (part.type === 'member') return floodRows(part);
-  if (part.type !== 'local' && part.type !== 'remote') return [];
-  return floatingAddressesOf(part.endpoint).map((text) =>
+export const floating: Feature = (item, settings) => {
+  if (item.type === 'host' || item.network.hasFloatingAddresses !== true) return [];
+  const place = { netns: item.netns, ...own };
+  if (item.type === 'network') return ofNetwork(item, settings);
+  if (item.type === 'member') return floodRows(item);
+  if (item.type !== 'local' && item.type !== 'remote') return [];
+  return floatingAddressesOf(item.endpoint).map((text) =>
     isIpv6(text)
       ? elementIn(place, 'sk-solicited', solicitedNode(text))
       : elementIn(place, 'sk-ipv4', text),
@@ -44,9 +44,9 @@ const restore = [
   `${advertisement} icmpv6 code 1 icmpv6 code set 0`,
 ];
 
-function ofNetwork(part: NetworkPart, { lacksHeaderWrites }: KernelLimits): KernelObject[] {
-  const { netns, network } = part;
-  const toOtherHosts = `oifname ${vxlanMatch(part)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
+function ofNetwork(item: NetworkItem, { lacksHeaderWrites }: KernelLimits): KernelObject[] {
+  const { netns, network } = item;
+  const toOtherHosts = `oifname ${vxlanMatch(item)} ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00`;
   const place = { netns, ...own };
   const copied = [
     'arp daddr ip @sk-ipv4 accept',

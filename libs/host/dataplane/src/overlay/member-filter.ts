@@ -18,15 +18,15 @@ import { dropStranger, families, familyOf, strangers, tags, underlayRules } from
 /** Agents of other clusters on this host have another prefix. */
 export const memberTable = (netnsPrefix: string): string => `inet ${netnsPrefix}members`;
 
-export const memberFilter: Feature = (part, settings) => {
-  if (part.type === 'host') return ofHost(part.vnis, settings);
-  if (part.type === 'member') return ofMember(part.network, part.host, settings);
-  if (part.type !== 'network') return [];
-  const { vni } = part.network;
+export const memberFilter: Feature = (item, settings) => {
+  if (item.type === 'host') return ofHost(item.vnis, settings);
+  if (item.type === 'member') return ofMember(item.network, item.host, settings);
+  if (item.type !== 'network') return [];
+  const { vni } = item.network;
   // Also without a clear device: clear frames of an encrypted network are then counted.
   return [
     ...ofNetwork(vni, inHost('vni', settings)),
-    ...(part.hasTunnel ? ofNetwork(vni, inTunnel(settings)) : []),
+    ...(item.hasTunnel ? ofNetwork(vni, inTunnel(settings)) : []),
   ];
 };
 

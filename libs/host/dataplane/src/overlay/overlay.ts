@@ -17,7 +17,7 @@ import { routesUsedBy } from './routed';
 import type {
   Feature,
   InNetwork,
-  NetworkPart,
+  NetworkItem,
   OverlayEndpoint,
   OverlaySettings,
   ToHost,
@@ -33,20 +33,20 @@ import { sysctlsIn, type TablePlace } from '../tables';
  */
 export const transitMtu = 65_485;
 
-export const overlay: Feature = (part, settings) => {
-  switch (part.type) {
+export const overlay: Feature = (item, settings) => {
+  switch (item.type) {
     case 'host':
     case 'service':
       return [];
     case 'network':
-      return [...devices(part), ...vxlanDevices(part, settings), ...gateways(part, settings)];
+      return [...devices(item), ...vxlanDevices(item, settings), ...gateways(item, settings)];
     case 'member':
-      return part.network.multicast === true ? floodRows(part) : [];
+      return item.network.multicast === true ? floodRows(item) : [];
     case 'local':
-      return localEndpoint(part, part.endpoint, settings);
+      return localEndpoint(item, item.endpoint, settings);
     case 'remote': {
-      const { mac, addresses } = part.endpoint;
-      return remoteRows(part, mac, addresses.map(canonicalAddress));
+      const { mac, addresses } = item.endpoint;
+      return remoteRows(item, mac, addresses.map(canonicalAddress));
     }
   }
 };
@@ -70,8 +70,8 @@ function devices({ netns, network }: InNetwork): KernelObject[] {
   ];
 }
 
-function vxlanDevices(part: NetworkPart, settings: OverlaySettings): KernelObject[] {
-  const { netns, network, hasTunnel } = part;
+function vxlanDevices(item: NetworkItem, settings: OverlaySettings): KernelObject[] {
+  const { netns, network, hasTunnel } = item;
   const { vni } = network;
   const [purpose, udpPort] = ['vxlan', settings.vxlanPort];
   const link = {

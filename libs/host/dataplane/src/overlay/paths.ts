@@ -3,7 +3,7 @@
 import type { TunnelRow } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
 import { tunnelVxlanName, vxlanName } from '../names';
-import type { NetworkPart, OverlayNetwork, RemoteHost } from '../share';
+import type { NetworkItem, OverlayNetwork, RemoteHost } from '../share';
 
 /** Invariant (P9): an encrypted network has no device whose socket is in the underlay. */
 export function hasClearDevice({ encrypted, encryptionStage }: OverlayNetwork): boolean {
@@ -36,6 +36,6 @@ export function acceptsTunnel(network: OverlayNetwork, { tunnel }: RemoteHost): 
 }
 
 /** For `iifname` and `oifname`: the network's VXLAN devices. */
-export function vxlanMatch({ hasTunnel }: Pick<NetworkPart, 'hasTunnel'>): string {
+export function vxlanMatch({ hasTunnel }: Pick<NetworkItem, 'hasTunnel'>): string {
   return hasTunnel ? '"vxlan*"' : `"${vxlanName}"`;
 }

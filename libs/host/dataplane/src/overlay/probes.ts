@@ -17,19 +17,19 @@ export const probePurpose = 'probe';
 /** Unique local addresses for probes. Users' subnets must not overlap this prefix. */
 export const probePrefix = 'fd53:6b65:6970:1::/64';
 
-export const probes: Feature = (part, { self, hasProbes }) => {
+export const probes: Feature = (item, { self, hasProbes }) => {
   if (hasProbes !== true) return [];
-  if (part.type === 'member') {
-    const other = probeOf(part.host.id);
-    const own = { netns: part.netns, purpose: probePurpose };
-    return remoteRows(part, other.mac, []).flatMap((row): KernelObject[] => [
+  if (item.type === 'member') {
+    const other = probeOf(item.host.id);
+    const own = { netns: item.netns, purpose: probePurpose };
+    return remoteRows(item, other.mac, []).flatMap((row): KernelObject[] => [
       { ...row, ...own },
       // The entry cannot be on the bridge, which has no IPv6 if the network's MTU is small.
       { kind: 'neighbor', ...own, device: probeDevice, otherEndOf: probePort, ...other },
     ]);
   }
-  if (part.type !== 'network') return [];
-  const { netns } = part;
+  if (item.type !== 'network') return [];
+  const { netns } = item;
   const mtu = transitMtu;
   const { mac, address: bare } = probeOf(self);
   const own = { netns, purpose: probePurpose };

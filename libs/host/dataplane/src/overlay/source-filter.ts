@@ -15,15 +15,15 @@ import { chainsIn, type Chains } from '../tables';
 const table = 'netdev skein-sources';
 const counter = 'sk-spoofed';
 
-export const sourceFilter: Feature = (part, { self, hasProbes, anycast }) => {
-  if (part.type === 'local') {
-    const { id, mac } = part.endpoint;
-    const ranges = outsideRangesOf(part.network, part.endpoint, anycast);
-    const rules = portRules(mac, sourcesOf(part.endpoint), ranges);
-    return [{ ...chainOf(part.netns, vethName(id), rules), endpointId: id }];
+export const sourceFilter: Feature = (item, { self, hasProbes, anycast }) => {
+  if (item.type === 'local') {
+    const { id, mac } = item.endpoint;
+    const ranges = outsideRangesOf(item.network, item.endpoint, anycast);
+    const rules = portRules(mac, sourcesOf(item.endpoint), ranges);
+    return [{ ...chainOf(item.netns, vethName(id), rules), endpointId: id }];
   }
-  if (part.type !== 'network') return [];
-  const { netns, network } = part;
+  if (item.type !== 'network') return [];
+  const { netns, network } = item;
   const own = { netns, purpose: 'filter', table };
   const probe = probeOf(self);
   return [

@@ -38,9 +38,9 @@ export const policyPurpose = 'policy';
 const flowLimits = { maxElements: 8_192, timeoutSeconds: 30 };
 type Verdict = 'allowed' | 'audited' | 'denied' | typeof calledFlows;
 
-export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
-  if (part.type !== 'network' || !isWatched(part.network)) return [];
-  const { netns, network } = part;
+export const policy: Feature = (item, { self, lacksHeaderWrites }) => {
+  if (item.type !== 'network' || !isWatched(item.network)) return [];
+  const { netns, network } = item;
   const isDeny = network.policy === 'deny';
   const countsAllowed = countsAllowedFlows(network);
   const countsCalled = countsAllowed && network.services === 'vip';
@@ -55,7 +55,7 @@ export const policy: Feature = (part, { self, lacksHeaderWrites }) => {
     : hasPolicy(network)
       ? auditing
       : [noteMidway];
-  const exempt = transitExemptions(part, self);
+  const exempt = transitExemptions(item, self);
   const passed = [
     ...exempt,
     ...(countsAllowed ? [`${isFirstPacket} meta mark != ${audited} jump sk-count-allowed`] : []),

@@ -34,21 +34,21 @@ const bridgeTable = 'bridge skein-services';
 /** The headers of IPv6 and of TCP with all options. A packet this small with data has PSH set. */
 const bareAckBytes = 100;
 
-export const balancer: Feature = (part, { self }) => {
-  if (part.type !== 'network' && part.type !== 'local' && part.type !== 'service') return [];
-  const hasAddresses = part.network.services === 'vip';
-  if (!hasAddresses && !isEntryHost(part.network, self)) return [];
-  switch (part.type) {
+export const balancer: Feature = (item, { self }) => {
+  if (item.type !== 'network' && item.type !== 'local' && item.type !== 'service') return [];
+  const hasAddresses = item.network.services === 'vip';
+  if (!hasAddresses && !isEntryHost(item.network, self)) return [];
+  switch (item.type) {
     case 'network':
       return [
-        ...firewall(part.netns),
-        ...trackingSettings(part.netns),
-        ...(hasAddresses ? bridge(part.netns) : []),
+        ...firewall(item.netns),
+        ...trackingSettings(item.netns),
+        ...(hasAddresses ? bridge(item.netns) : []),
       ];
     case 'local':
-      return hasAddresses ? hairpin(part.netns, part.endpoint) : [];
+      return hasAddresses ? hairpin(item.netns, item.endpoint) : [];
     case 'service':
-      return ofService(part, part.service, self);
+      return ofService(item, item.service, self);
   }
 };
 

@@ -14,9 +14,9 @@ const translating = inBothFamilies(
   (ip, family) => `dnat ${ip} to ${ip} daddr map @sk-targets-${family}`,
 );
 
-export const containerPorts: Feature = (part, settings) => {
-  if (part.type !== 'local' || !hasOutbound(part.network)) return [];
-  const { netns, network, endpoint } = part;
+export const containerPorts: Feature = (item, settings) => {
+  if (item.type !== 'local' || !hasOutbound(item.network)) return [];
+  const { netns, network, endpoint } = item;
   const { id: endpointId, hostPorts = [], defaultRoutes = [] } = endpoint;
   const entries = entriesOfPorts(network, hostPorts).filter(({ family }) =>
     defaultRoutes.includes(family),
@@ -27,7 +27,7 @@ export const containerPorts: Feature = (part, settings) => {
   const targets = endpoint.addresses.map(canonicalAddress);
   return [
     // Podman binds the ports itself to reserve them, so they are not checked.
-    ...hostSide(part, entries, settings),
+    ...hostSide(item, entries, settings),
     ...tableWith(place, { prerouting: natChain(priorities.destinationNat, translating) }),
     ...familySetsIn(place, bothFamilies, (family, type) => ({
       [`sk-targets-${family}`]: `${type} : ${type}`,

@@ -37,11 +37,11 @@ const linkSettings = {
 };
 
 export function mappedPortObjects(
-  part: InNetwork,
+  item: InNetwork,
   bridgeName: string,
   mapped: readonly MappedAddress[],
 ): KernelObject[] {
-  const { netns, network } = part;
+  const { netns, network } = item;
   const bridges = [...new Map(mapped.map(({ bridge }) => [bridge.address, bridge])).values()];
   if (bridges[0] === undefined) return [];
   // With another MTU, this port would change that of the bridge.
@@ -56,7 +56,7 @@ export function mappedPortObjects(
     { kind: 'interface', ...onLink, ...hostEnd, mtu, isUp: true, addresses: [], routes: [] },
     ...sysctlsIn(own, allSettings),
     ...sysctlsIn(onLink, linkSettings),
-    ...firewall(part, bridges),
+    ...firewall(item, bridges),
     ...bridges.flatMap(({ address, mac: hostMac }): KernelObject[] => {
       const family = familyOfAddress(address);
       const prefix = defaultPrefix[family];

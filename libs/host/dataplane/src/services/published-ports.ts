@@ -15,10 +15,10 @@ const protocolNumbers = { tcp: 6, udp: 17 };
 /** Agents of other clusters on this host have another prefix. */
 export const portsTable = (netnsPrefix: string): string => `inet ${netnsPrefix}ports`;
 
-export const publishedPorts: Feature = (part, settings) => {
-  if (part.type !== 'service') return [];
-  const entries = entriesOf(part.network, part.service, settings.self);
-  return entries.length === 0 ? [] : hostSide(part, entries, settings, part.service.id);
+export const publishedPorts: Feature = (item, settings) => {
+  if (item.type !== 'service') return [];
+  const entries = entriesOf(item.network, item.service, settings.self);
+  return entries.length === 0 ? [] : hostSide(item, entries, settings, item.service.id);
 };
 
 /** With `serviceId`, a port is used only while no program has it. */

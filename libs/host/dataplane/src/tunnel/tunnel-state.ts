@@ -2,7 +2,7 @@
 
 import type { KernelObject, KernelState } from '@skein/kernel';
 import { fullSizeOf, tunnelAddress } from '@skein/share';
-import { peerObjects, tunnelObjects, type OwnTunnel, type PeerPart } from './tunnel';
+import { peerObjects, tunnelObjects, type OwnTunnel, type PeerItem } from './tunnel';
 import type { OverlayNetwork, OverlaySettings, TunnelPath } from '../share';
 import { defaultTunnelMtu, type PlannedPeer, type TunnelPlan } from './tunnel-plan';
 
@@ -36,22 +36,22 @@ export class TunnelState {
   setPlan(plan: TunnelPlan | undefined): Map<string, TunnelPath | undefined> {
     const own = (this.#own = ownOf(plan));
     const ownText = JSON.stringify(own);
-    const parts = partsOf(plan?.peers ?? []);
+    const items = itemsOf(plan?.peers ?? []);
     const paths = new Map<string, TunnelPath | undefined>();
     for (const [host, before] of this.#peers) {
-      if (parts.has(host)) continue;
+      if (items.has(host)) continue;
       this.#drop(before);
       this.#peers.delete(host);
       paths.set(host, undefined);
     }
     this.#hasRelayedPeers = false;
-    for (const [host, part] of parts) {
-      this.#hasRelayedPeers ||= part.relaySlot !== undefined;
-      const [input, before] = [ownText + JSON.stringify(part), this.#peers.get(host)];
+    for (const [host, item] of items) {
+      this.#hasRelayedPeers ||= item.relaySlot !== undefined;
+      const [input, before] = [ownText + JSON.stringify(item), this.#peers.get(host)];
       if (input === before?.input) continue;
       this.#drop(before);
-      this.#peers.set(host, this.#want(input, peerObjects(own, part, this.settings)));
-      paths.set(host, pathOf(part));
+      this.#peers.set(host, this.#want(input, peerObjects(own, item, this.settings)));
+      paths.set(host, pathOf(item));
     }
     return paths;
   }
@@ -65,12 +65,12 @@ export class TunnelState {
       (most, each) => Math.max(most, fullSizeOf(each) + vxlanBytes),
       this.#own.mtu,
     );
-    const part = { ...this.#own, mtu, vnis, hasRelayedPeers: this.#hasRelayedPeers };
-    const input = vnis.length + this.#peers.size > 0 ? JSON.stringify(part) : undefined;
+    const item = { ...this.#own, mtu, vnis, hasRelayedPeers: this.#hasRelayedPeers };
+    const input = vnis.length + this.#peers.size > 0 ? JSON.stringify(item) : undefined;
     if (input === this.#base?.input) return;
     this.#drop(this.#base);
     this.#base =
-      input === undefined ? undefined : this.#want(input, tunnelObjects(part, this.settings));
+      input === undefined ? undefined : this.#want(input, tunnelObjects(item, this.settings));
   }
 
   #want(input: string, objects: readonly KernelObject[]): Derived {
@@ -89,18 +89,18 @@ function ownOf(plan: TunnelPlan | undefined): OwnTunnel {
 }
 
 /** By host id. A relay that is no peer counts as none. */
-function partsOf(peers: readonly PlannedPeer[]): Map<string, PeerPart> {
-  const parts = new Map<string, PeerPart>(peers.map((peer) => [peer.host, peer]));
+function itemsOf(peers: readonly PlannedPeer[]): Map<string, PeerItem> {
+  const items = new Map<string, PeerItem>(peers.map((peer) => [peer.host, peer]));
   const carried = new Map<PlannedPeer, string[]>();
   for (const peer of peers) {
-    const relay = peer.relay === undefined ? undefined : parts.get(peer.relay);
+    const relay = peer.relay === undefined ? undefined : items.get(peer.relay);
     if (relay === undefined || relay.relay !== undefined) continue;
     const relaySlot = relay.keys.find(({ publicKey }) => publicKey === relay.send.peerKey)?.slot;
-    parts.set(peer.host, { ...peer, relaySlot });
+    items.set(peer.host, { ...peer, relaySlot });
     carried.getOrInsert(relay, []).push(...peer.keys.map(({ publicKey }) => publicKey));
   }
-  for (const [relay, keys] of carried) parts.set(relay.host, { ...relay, carried: keys });
-  return parts;
+  for (const [relay, keys] of carried) items.set(relay.host, { ...relay, carried: keys });
+  return items;
 }
 
 function pathOf({ keys, send, isIndirect }: PlannedPeer): TunnelPath {

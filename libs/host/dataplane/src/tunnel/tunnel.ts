@@ -20,25 +20,25 @@ export interface OwnTunnel {
 }
 
 /** A peer, with what its objects need to know of other peers. */
-export interface PeerPart extends PlannedPeer {
+export interface PeerItem extends PlannedPeer {
   /** The slot of the key with which this host reaches the peer's relay. Absent: it has none. */
   readonly relaySlot?: Slot | undefined;
   /** The public keys of the hosts that it relays for this one. */
   readonly carried?: readonly string[] | undefined;
 }
 
-export interface TunnelPart extends OwnTunnel {
+export interface TunnelItem extends OwnTunnel {
   /** Of the networks that have a device in the tunnel. */
   readonly vnis: readonly number[];
   readonly hasRelayedPeers: boolean;
 }
 
-export function tunnelObjects(part: TunnelPart, settings: OverlaySettings): KernelObject[] {
+export function tunnelObjects(item: TunnelItem, settings: OverlaySettings): KernelObject[] {
   const netns = tunnelNetns(settings.netnsPrefix);
-  const { keys, mtu, isRelay, hasRelayedPeers } = part;
+  const { keys, mtu, isRelay, hasRelayedPeers } = item;
   return [
     { kind: 'namespace', netns, purpose },
-    ...tunnelFilter(part.vnis, settings),
+    ...tunnelFilter(item.vnis, settings),
     // A new namespace copies the host's settings.
     { kind: 'sysctl', netns, purpose, name: 'net/ipv4/ip_forward', value: isRelay ? '1' : '0' },
     ...deviceSettings(netns),
@@ -81,7 +81,7 @@ function deviceSettings(netns: string, device?: string): KernelObject[] {
 
 export function peerObjects(
   own: OwnTunnel,
-  peer: PeerPart,
+  peer: PeerItem,
   { netnsPrefix }: OverlaySettings,
 ): KernelObject[] {
   const netns = tunnelNetns(netnsPrefix);
@@ -92,7 +92,7 @@ export function peerObjects(
   ]);
 }
 
-function peersOn(netns: string, slot: Slot, own: OwnTunnel, peer: PeerPart, key: PeerKey): Peer[] {
+function peersOn(netns: string, slot: Slot, own: OwnTunnel, peer: PeerItem, key: PeerKey): Peer[] {
   const { keepaliveSeconds, relaySlot, carried = [] } = peer;
   const { publicKey, endpoint } = key;
   const common = { kind: 'peer', netns, purpose, publicKey } as const;
@@ -112,7 +112,7 @@ function peersOn(netns: string, slot: Slot, own: OwnTunnel, peer: PeerPart, key:
 }
 
 /** A route is replaced in one step when the key or the path changes. Its source is the one that the peer allows for that key. */
-function routesTo(netns: string, own: OwnTunnel, peer: PeerPart, key: PeerKey): KernelObject[] {
+function routesTo(netns: string, own: OwnTunnel, peer: PeerItem, key: PeerKey): KernelObject[] {
   const { ownKey } = peer.former?.peerKey === key.publicKey ? peer.former : peer.send;
   const sender = own.keys.find(({ publicKey }) => publicKey === ownKey);
   if (sender === undefined) return [];

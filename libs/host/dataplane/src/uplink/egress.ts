@@ -48,22 +48,22 @@ const toExit = 'meta mark set ct mark map @sk-exits';
 const placeIn = (netns: string) =>
   ({ netns, purpose: egressPurpose, table: egressTable, protects: 'nothing' }) as const;
 
-export const egress: Feature = (part, settings) => {
-  if (part.type === 'host' || !hasEgress(part.network)) return [];
+export const egress: Feature = (item, settings) => {
+  if (item.type === 'host' || !hasEgress(item.network)) return [];
   const { self, vtep } = settings;
-  switch (part.type) {
+  switch (item.type) {
     case 'network':
       return [
-        ...routingRules(part),
-        ...firewall(part, settings),
-        ...exits(part, { id: self, vtep }, vtep),
-        ...servedRoutes(part, self).flatMap((route) => hostSide(part, route, settings)),
-        ...trackingSettings(part.netns),
+        ...routingRules(item),
+        ...firewall(item, settings),
+        ...exits(item, { id: self, vtep }, vtep),
+        ...servedRoutes(item, self).flatMap((route) => hostSide(item, route, settings)),
+        ...trackingSettings(item.netns),
       ];
     case 'member':
-      return exits(part, part.host, vtep);
+      return exits(item, item.host, vtep);
     case 'local':
-      return senders(part, part.endpoint);
+      return senders(item, item.endpoint);
     default:
       return [];
   }
@@ -87,8 +87,8 @@ function routingRules({ netns, network }: InNetwork): KernelObject[] {
   return [...rules, { kind: 'sysctl', ...own, device: uplinkName, name, value: '0' }];
 }
 
-function firewall(part: InNetwork, settings: OverlaySettings): KernelObject[] {
-  const { netns, network } = part;
+function firewall(item: InNetwork, settings: OverlaySettings): KernelObject[] {
+  const { netns, network } = item;
   const place = placeIn(netns);
   const routes = plannedRoutes(network);
   const translating = routes.flatMap((route) => {
@@ -108,10 +108,10 @@ function firewall(part: InNetwork, settings: OverlaySettings): KernelObject[] {
   ];
   return [
     ...tableWith(place, {
-      prerouting: filterChain(priorities.egress, sorting(part, routes)),
+      prerouting: filterChain(priorities.egress, sorting(item, routes)),
       output: routeChain(priorities.egress, ownErrors),
       postrouting: natChain(priorities.egressSourceNat, translating),
-      'sk-transit': transitRules(part, settings),
+      'sk-transit': transitRules(item, settings),
       'sk-send': [toExit],
     }),
     ...setsIn(place, { 'sk-exits': 'mark : mark', 'sk-unnamed': 'ether_addr' }),
@@ -153,11 +153,11 @@ function sorting({ network }: InNetwork, routes: readonly PlannedRoute[]): strin
 }
 
 /** An egress host passes on only what the network's hosts send for its own routes. */
-function transitRules(part: InNetwork, { self, vtep, arePortsClosed }: OverlaySettings): string[] {
-  const served = servedRoutes(part, self);
+function transitRules(item: InNetwork, { self, vtep, arePortsClosed }: OverlaySettings): string[] {
+  const served = servedRoutes(item, self);
   const checks = served.map((route) => {
     const { header: ip, family } = route;
-    const to = checkedAddress(part.network, route, vtep);
+    const to = checkedAddress(item.network, route, vtep);
     const answer = arePortsClosed ? 'reject with icmpx type admin-prohibited' : toUplink;
     return `${ip} saddr ${uplinkRanges[family]} ${ip} daddr ${to} tcp dport ${egressCheckPort} ${answer}`;
   });
@@ -175,18 +175,18 @@ function transitRules(part: InNetwork, { self, vtep, arePortsClosed }: OverlaySe
 }
 
 /** The container's host has checked these packets, as it does with all outbound traffic. */
-export function transitExemptions(part: InNetwork, self: string): string[] {
-  if (servedRoutes(part, self).length === 0) return [];
+export function transitExemptions(item: InNetwork, self: string): string[] {
+  if (servedRoutes(item, self).length === 0) return [];
   return [
     `${isFromOtherHost} ct direction original oifname "${uplinkName}" accept`,
     `${isFromOtherHost} ct direction reply iifname "${uplinkName}" accept`,
   ];
 }
 
-function exits(part: InNetwork, host: OverlayHost, ownVtep: string): KernelObject[] {
+function exits(item: InNetwork, host: OverlayHost, ownVtep: string): KernelObject[] {
   const mark = markText(exitMark(host.vtep, ownVtep));
-  return servedRoutes(part, host.id).map((route) =>
-    elementIn(placeIn(part.netns), 'sk-exits', connectionMark(route, host.id), mark),
+  return servedRoutes(item, host.id).map((route) =>
+    elementIn(placeIn(item.netns), 'sk-exits', connectionMark(route, host.id), mark),
   );
 }
 

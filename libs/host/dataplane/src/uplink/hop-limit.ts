@@ -20,11 +20,11 @@ const largestLimit = 32;
 const limits = Array.from({ length: largestLimit }, (_, index) => index + 1);
 const fields: Readonly<Record<Family, string>> = { ipv4: 'ip ttl', ipv6: 'ip6 hoplimit' };
 
-export const hopLimit: Feature = (part, { lacksHeaderWrites }) => {
+export const hopLimit: Feature = (item, { lacksHeaderWrites }) => {
   // The namespace then costs a hop, which lets no packet get further than it should.
   if (lacksHeaderWrites) return [];
-  if (part.type !== 'network' || !hasUplink(part.network)) return [];
-  const { netns, network } = part;
+  if (item.type !== 'network' || !hasUplink(item.network)) return [];
+  const { netns, network } = item;
   const place: TablePlace = { netns, purpose: 'uplink', table, protects: 'nothing' };
   const used = familiesOf(network).map((family) => fields[family]);
   const low = used.map((field) => `${field} <= ${largestLimit} goto sk-low`);

@@ -14,7 +14,7 @@ import { mainTable, markText, pickUpSetting, type Family, type KernelObject } fr
 import { egressHostsOf } from '@skein/share';
 import { canonicalAddress } from '../address-text';
 import { rowTo, vxlanMatch } from '../overlay/paths';
-import type { Feature, InNetwork, NetworkPart, OverlayEndpoint, ToHost } from '../share';
+import type { Feature, InNetwork, NetworkItem, OverlayEndpoint, ToHost } from '../share';
 import { hasEntryAt, zoneOf } from './entry-zones';
 import {
   defaultPrefix,
@@ -37,19 +37,19 @@ const [frames, packets] = ['bridge skein-return', 'inet skein-return'];
 const remoteTable = 84;
 const rulePriorities = { entering: 84, others: 85, replies: 86 };
 
-export const returnPath: Feature = (part, settings) => {
-  if (part.type === 'host' || !hasEntries(part.network)) return [];
-  switch (part.type) {
+export const returnPath: Feature = (item, settings) => {
+  if (item.type === 'host' || !hasEntries(item.network)) return [];
+  switch (item.type) {
     case 'network':
-      return [...routingRules(part), ...frameRules(part), ...packetRules(part)];
+      return [...routingRules(item), ...frameRules(item), ...packetRules(item)];
     case 'member':
-      return [...ofMember(part), ...(isRoutedTo(part, settings.self) ? replies(part) : [])];
+      return [...ofMember(item), ...(isRoutedTo(item, settings.self) ? replies(item) : [])];
     case 'local':
-      return masqueraded(part.netns, part.endpoint);
+      return masqueraded(item.netns, item.endpoint);
     case 'remote': {
-      const addresses = hasEntryAt(part.network, settings.self) ? part.endpoint.addresses : [];
+      const addresses = hasEntryAt(item.network, settings.self) ? item.endpoint.addresses : [];
       return addresses.flatMap((text) =>
-        routeTo(part, withPrefix(canonicalAddress(text)), remoteTable),
+        routeTo(item, withPrefix(canonicalAddress(text)), remoteTable),
       );
     }
     case 'service':
@@ -98,29 +98,29 @@ function routeTo(
   return [{ kind: 'route', netns, purpose, device, isOnPort: true, ...route }];
 }
 
-function replies(part: ToHost): KernelObject[] {
-  const mark = hostMark(part.host.vtep);
-  const rule = { netns: part.netns, purpose, priority: rulePriorities.replies, mark };
-  return familiesOf(part.network).flatMap((family): KernelObject[] => [
+function replies(item: ToHost): KernelObject[] {
+  const mark = hostMark(item.host.vtep);
+  const rule = { netns: item.netns, purpose, priority: rulePriorities.replies, mark };
+  return familiesOf(item.network).flatMap((family): KernelObject[] => [
     { kind: 'rule', ...rule, family, routeTable: mark },
-    ...routeTo(part, defaultPrefix[family], mark),
+    ...routeTo(item, defaultPrefix[family], mark),
   ]);
 }
 
 const isOutside = (mark: string): string => `${mark} & ${markText(marks.outside)} != 0`;
 
-function frameRules(part: NetworkPart): KernelObject[] {
-  const { netns } = part;
+function frameRules(item: NetworkItem): KernelObject[] {
+  const { netns } = item;
   const place = { netns, purpose, table: frames, protects: 'nothing' } as const;
-  const rules = [`iifname ${vxlanMatch(part)} meta mark set ether saddr map @sk-marks`];
+  const rules = [`iifname ${vxlanMatch(item)} meta mark set ether saddr map @sk-marks`];
   return [
     { kind: 'set', ...place, name: 'sk-marks', type: 'ether_addr : mark' },
     ...tableWith(place, { prerouting: filterChain(priorities.bridge, rules) }),
   ];
 }
 
-function packetRules(part: NetworkPart): KernelObject[] {
-  const { netns, network } = part;
+function packetRules(item: NetworkItem): KernelObject[] {
+  const { netns, network } = item;
   const place = { netns, purpose, table: packets, protects: 'nothing' } as const;
   const families = familiesOf(network);
   const restore = `${isOutside('ct mark')} meta mark set ct mark`;
@@ -152,14 +152,14 @@ function packetRules(part: NetworkPart): KernelObject[] {
       'sk-masquerading': natChain(priorities.sourceNat, masquerading, 'postrouting'),
       // The host would route the tunnel's packet by the mark.
       postrouting: filterChain(priorities.afterNat, [
-        `oifname ${vxlanMatch(part)} meta mark set 0`,
+        `oifname ${vxlanMatch(item)} meta mark set 0`,
       ]),
     }),
   ];
 }
 
-function ofMember(part: ToHost): KernelObject[] {
-  const { netns, network, host } = part;
+function ofMember(item: ToHost): KernelObject[] {
+  const { netns, network, host } = item;
   const device = rowTo(network, host)?.device;
   const own = { netns, purpose };
   const mac = routerMac(host.vtep);
@@ -170,7 +170,7 @@ function ofMember(part: ToHost): KernelObject[] {
     return [{ kind: 'neighbor', ...own, device, isOnPort: true, address, mac }];
   });
   return [
-    ...remoteRows(part, mac, []),
+    ...remoteRows(item, mac, []),
     ...neighbors,
     { kind: 'element', ...own, table: frames, set: 'sk-marks', key: mac, value: mark },
     ...zoning(netns, mark, zoneOf(network, host.id)),

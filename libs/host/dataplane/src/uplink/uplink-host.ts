@@ -29,14 +29,14 @@ const [from, to] = [`iifname "${hostLinkPrefix}*"`, `oifname "${hostLinkPrefix}*
 const acceptInvited = ['ct state established,related accept', 'ct status dnat accept'];
 
 /** Every network with an uplink returns the same objects, except for the families that it needs. */
-export const uplinkHost: Feature = (part, settings) => {
-  if (part.type !== 'network' || !hasUplink(part.network)) return [];
+export const uplinkHost: Feature = (item, settings) => {
+  if (item.type !== 'network' || !hasUplink(item.network)) return [];
   const { lanDevices = {}, netnsPrefix } = settings;
   const own = { netns: hostNetns, purpose };
   const place = { ...own, table: uplinkTable(netnsPrefix) };
   return [
     ...firewall(place, settings),
-    ...familiesOf(part.network).map((family): KernelObject => ({
+    ...familiesOf(item.network).map((family): KernelObject => ({
       kind: 'forwarding',
       ...own,
       family,

@@ -29,13 +29,13 @@ const hostMac = '0a:53:00:00:00:01';
 /** Added to the VNI. The host's own routes win over those to networks, and among networks the lowest VNI does. */
 const accessMetric = 4_096;
 
-export const uplink: Feature = (part, settings) => {
-  if (part.type !== 'network' || !hasUplink(part.network)) return [];
-  const plan = uplinkOf(part.network, settings);
+export const uplink: Feature = (item, settings) => {
+  if (item.type !== 'network' || !hasUplink(item.network)) return [];
+  const plan = uplinkOf(item.network, settings);
   return [
-    ...link(part, plan, settings),
-    ...hostRoutes(part, plan),
-    ...firewall(part, plan, settings),
+    ...link(item, plan, settings),
+    ...hostRoutes(item, plan),
+    ...firewall(item, plan, settings),
   ];
 };
 

@@ -26,18 +26,18 @@ const tcmsg = (index: number, handle = 0, parent = 0, info = 0): Buffer =>
 
 /** Fails if the device has such a qdisc already. */
 export function addClsact(index: number, ingressBlock: number, egressBlock?: number): Request {
-  const parts = [
+  const buffers = [
     tcmsg(index, clsactHandle, TC_H_CLSACT),
     text(TCA.KIND, 'clsact'),
     u32(TCA.INGRESS_BLOCK, ingressBlock),
     ...(egressBlock === undefined ? [] : [u32(TCA.EGRESS_BLOCK, egressBlock)]),
   ];
-  return { type: RTM.NEWQDISC, flags: NLM_F.CREATE | NLM_F.EXCL, parts };
+  return { type: RTM.NEWQDISC, flags: NLM_F.CREATE | NLM_F.EXCL, buffers };
 }
 
 export function deleteClsact(index: number): Request {
-  const parts = [tcmsg(index, clsactHandle, TC_H_CLSACT)];
-  return { type: RTM.DELQDISC, parts, tolerates: [EINVAL, ENODEV, ENOENT] };
+  const buffers = [tcmsg(index, clsactHandle, TC_H_CLSACT)];
+  return { type: RTM.DELQDISC, buffers, tolerates: [EINVAL, ENODEV, ENOENT] };
 }
 
 export interface Qdisc {
@@ -50,7 +50,7 @@ export interface Qdisc {
 
 /** Lists the qdiscs that a program has added. The kernel's default ones have no handle. */
 export function addedQdiscs({ socket }: OpenNamespace): Qdisc[] {
-  return socket.listNow({ type: RTM.GETQDISC, parts: [tcmsg(0)] }, (body) => {
+  return socket.listNow({ type: RTM.GETQDISC, buffers: [tcmsg(0)] }, (body) => {
     if (numberAt(body, 8, 4) === 0) return undefined;
     return {
       index: numberAt(body, 4, 4),
@@ -75,12 +75,12 @@ export function putFilter(block: number, program: number, classId: number): Requ
   );
   const place = tcmsg(TCM_IFINDEX_MAGIC_BLOCK, 1, block, firstForAllProtocols);
   const flags = NLM_F.CREATE | NLM_F.REPLACE;
-  return { type: RTM.NEWTFILTER, flags, parts: [place, text(TCA.KIND, 'bpf'), options] };
+  return { type: RTM.NEWTFILTER, flags, buffers: [place, text(TCA.KIND, 'bpf'), options] };
 }
 
 /** False too if the block does not exist. */
 export function hasFilter({ socket }: OpenNamespace, block: number): boolean {
-  const request = { type: RTM.GETTFILTER, parts: [tcmsg(TCM_IFINDEX_MAGIC_BLOCK, 0, block)] };
+  const request = { type: RTM.GETTFILTER, buffers: [tcmsg(TCM_IFINDEX_MAGIC_BLOCK, 0, block)] };
   const nameIn = (body: Buffer): string | undefined =>
     new Attributes(body, tcmsgBytes).nested(TCA.OPTIONS).text(TCA_BPF.NAME);
   return socket.listNow(request, nameIn).includes(filterName);

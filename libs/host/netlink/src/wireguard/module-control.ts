@@ -48,8 +48,11 @@ const WGPEER_F = { REMOVE_ME: 1, REPLACE_ALLOWEDIPS: 2 };
 const WGALLOWEDIP_A = { FAMILY: 1, IPADDR: 2, CIDR_MASK: 3 };
 const genlmsghdrBytes = 4;
 
-/** The length of an attribute has 16 bits, so long lists are split: a peer into parts of 10 KB, and the parts into messages. */
-const maxAllowedPerPart = 256;
+/**
+ * The length of an attribute has 16 bits, so long lists are split: a peer into buffers of 10 KB,
+ * and the buffers into messages.
+ */
+const maxAllowedPerBuffer = 256;
 const maxBytesPerMessage = 32 * 1024;
 
 /** Both families have version 1. */
@@ -58,8 +61,8 @@ const u16 = (type: number, value: number): Buffer => attribute(type, struct([2, 
 
 /** The type of the module's messages; undefined without the module. Asking makes the kernel load it. */
 export function moduleFamily(socket: NetlinkSocket): number | undefined {
-  const parts = [genlmsghdr(CTRL_CMD_GETFAMILY), text(CTRL_ATTR.FAMILY_NAME, 'wireguard')];
-  return socket.get({ type: GENL_ID_CTRL, parts, tolerates: [constants.errno.ENOENT] }, (body) =>
+  const buffers = [genlmsghdr(CTRL_CMD_GETFAMILY), text(CTRL_ATTR.FAMILY_NAME, 'wireguard')];
+  return socket.get({ type: GENL_ID_CTRL, buffers, tolerates: [constants.errno.ENOENT] }, (body) =>
     new Attributes(body, genlmsghdrBytes).number(CTRL_ATTR.FAMILY_ID),
   );
 }
@@ -75,7 +78,7 @@ export class ModuleControl implements Control {
     const messages = await socket.list(this.#request(socket, WG_CMD.GET_DEVICE), parseDevice);
     const peers = new Map<string, PeerState>();
     // A peer with many addresses continues in the next message.
-    for (const peer of messages.flatMap((part) => part.peers)) {
+    for (const peer of messages.flatMap((buffer) => buffer.peers)) {
       const begun = peers.getOrInsert(peer.publicKey, peer);
       if (begun !== peer) begun.allowed.push(...peer.allowed);
     }
@@ -84,35 +87,35 @@ export class ModuleControl implements Control {
 
   async set(settings: DeviceSettings): Promise<void> {
     using socket = this.namespace.openSocket(NETLINK.GENERIC);
-    const { type, parts } = this.#request(socket, WG_CMD.SET_DEVICE);
+    const { type, buffers } = this.#request(socket, WG_CMD.SET_DEVICE);
     // One at a time, since together they may exceed the socket's buffer.
-    for (const more of messagesOf(settings)) socket.run({ type, parts: [...parts, ...more] });
+    for (const more of messagesOf(settings)) socket.run({ type, buffers: [...buffers, ...more] });
   }
 
   #request(socket: NetlinkSocket, command: number): Request {
     const type = moduleFamily(socket);
     if (type === undefined) throw new Error('The kernel lacks the module wireguard');
-    return { type, parts: [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)] };
+    return { type, buffers: [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)] };
   }
 }
 
 function* messagesOf({ privateKey, port, peers = [] }: DeviceSettings): Generator<Buffer[]> {
   if (privateKey !== undefined) yield [attribute(WGDEVICE_A.PRIVATE_KEY, privateKey)];
   if (port !== undefined) yield [u16(WGDEVICE_A.LISTEN_PORT, port)];
-  const parts: Buffer[] = [];
+  const buffers: Buffer[] = [];
   let bytes = 0;
-  for (const part of peers.flatMap(partsOf)) {
-    if (bytes + part.length > maxBytesPerMessage) {
-      yield [nested(WGDEVICE_A.PEERS, ...parts.splice(0))];
+  for (const buffer of peers.flatMap(buffersOf)) {
+    if (bytes + buffer.length > maxBytesPerMessage) {
+      yield [nested(WGDEVICE_A.PEERS, ...buffers.splice(0))];
       bytes = 0;
     }
-    parts.push(part);
-    bytes += part.length;
+    buffers.push(buffer);
+    bytes += buffer.length;
   }
-  if (parts.length > 0) yield [nested(WGDEVICE_A.PEERS, ...parts)];
+  if (buffers.length > 0) yield [nested(WGDEVICE_A.PEERS, ...buffers)];
 }
 
-function partsOf(peer: PeerSettings): Buffer[] {
+function buffersOf(peer: PeerSettings): Buffer[] {
   const { publicKey, isRemoved, replacesAllowed, endpoint, keepaliveSeconds } = peer;
   const key = attribute(WGPEER_A.PUBLIC_KEY, publicKey);
   const allowed = (peer.allowed ?? []).map(([ip, length]) =>
@@ -123,16 +126,16 @@ function partsOf(peer: PeerSettings): Buffer[] {
       u8(WGALLOWEDIP_A.CIDR_MASK, length),
     ),
   );
-  const next = (): Buffer => nested(WGPEER_A.ALLOWEDIPS, ...allowed.splice(0, maxAllowedPerPart));
+  const next = (): Buffer => nested(WGPEER_A.ALLOWEDIPS, ...allowed.splice(0, maxAllowedPerBuffer));
   const flags = isRemoved ? WGPEER_F.REMOVE_ME : replacesAllowed ? WGPEER_F.REPLACE_ALLOWEDIPS : 0;
   const first = [key, u32(WGPEER_A.FLAGS, flags), next()];
   if (endpoint !== undefined) first.push(attribute(WGPEER_A.ENDPOINT, socketAddress(endpoint)));
   if (keepaliveSeconds !== undefined) {
     first.push(u16(WGPEER_A.PERSISTENT_KEEPALIVE_INTERVAL, keepaliveSeconds));
   }
-  const parts = [nested(0, ...first)];
-  while (allowed.length > 0) parts.push(nested(0, key, next()));
-  return parts;
+  const buffers = [nested(0, ...first)];
+  while (allowed.length > 0) buffers.push(nested(0, key, next()));
+  return buffers;
 }
 
 /** `sockaddr_in` or `sockaddr_in6`. */

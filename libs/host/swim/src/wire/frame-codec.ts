@@ -1,5 +1,5 @@
-// A frame with several messages: kind, version, checksum and parts. An encrypted frame has another first byte and
-// contains a plain frame. Malformed frames return an error and never throw.
+// A frame with several messages: kind, version, checksum and items. An encrypted frame has another
+// first byte and contains a plain frame. Malformed frames return an error and never throw.
 
 import type { SwimMessage } from '../message';
 import { WireReader, WireWriter, varintBytes, type ReadFault } from './bytes';
@@ -10,13 +10,13 @@ import { decodeSwimMessage, encodeSwimMessage, swimMessageBytes } from './messag
 export const frameKinds = { plain: 0x51, encrypted: 0x52 } as const;
 export const frameVersion = 1;
 
-/** Kind, version, checksum and number of parts. */
+/** Kind, version, checksum and number of items. */
 export const frameHeaderBytes = 7;
 /** Length before each part of a datagram. */
-export const partHeaderBytes = 2;
+export const itemHeaderBytes = 2;
 /** Reserved in datagrams for the kind, nonce and tag of an encrypted frame. */
 export const encryptionReserveBytes = 29;
-const maxParts = 255;
+const maxItems = 255;
 
 export type FrameFault =
   | ReadFault
@@ -29,15 +29,18 @@ export type SwimFrameDecoded =
   | { readonly ok: true; readonly messages: readonly SwimMessage[] }
   | { readonly ok: false; readonly code: FrameFault };
 
-/** Format: kind u8, version u8, CRC-32 of the rest u32, parts u8, then each part as varint length and bytes. */
+/**
+ * Format: kind u8, version u8, CRC-32 of the rest u32, items u8, then each item as varint length
+ * and bytes.
+ */
 export function encodeSwimFrame(messages: readonly SwimMessage[]): Uint8Array {
-  if (messages.length > maxParts) throw new RangeError(`${messages.length} messages in a frame`);
+  if (messages.length > maxItems) throw new RangeError(`${messages.length} messages in a frame`);
   const body = new WireWriter();
   body.u8(messages.length);
   for (const message of messages) {
-    const part = encodeSwimMessage(message);
-    body.varint(part.length);
-    body.raw(part);
+    const item = encodeSwimMessage(message);
+    body.varint(item.length);
+    body.raw(item);
   }
   const bytes = body.finish();
   const frame = new WireWriter();
@@ -52,8 +55,8 @@ export function encodeSwimFrame(messages: readonly SwimMessage[]): Uint8Array {
 export function swimFrameBytes(messages: readonly SwimMessage[]): number {
   let bytes = frameHeaderBytes;
   for (const message of messages) {
-    const part = swimMessageBytes(message);
-    bytes += varintBytes(part) + part;
+    const item = swimMessageBytes(message);
+    bytes += varintBytes(item) + item;
   }
   return bytes;
 }
@@ -71,16 +74,16 @@ export function decodeSwimFrame(bytes: Uint8Array): SwimFrameDecoded {
   if (crc32(bytes.subarray(reader.offset)) !== checksum) {
     return { ok: false, code: 'checksumMismatch' };
   }
-  return readParts(reader);
+  return readItems(reader);
 }
 
-function readParts(reader: WireReader): SwimFrameDecoded {
+function readItems(reader: WireReader): SwimFrameDecoded {
   const count = reader.u8();
   const messages: SwimMessage[] = [];
   while (messages.length < count && reader.fault === null) {
-    const part = reader.raw(reader.varint());
+    const item = reader.raw(reader.varint());
     if (reader.fault !== null) break;
-    const decoded = decodeSwimMessage(part);
+    const decoded = decodeSwimMessage(item);
     if (!decoded.ok) return { ok: false, code: decoded.code };
     messages.push(decoded.message);
   }

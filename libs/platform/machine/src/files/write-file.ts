@@ -29,7 +29,7 @@ export function replaceFile(path: string, text: string, options: WriteOptions = 
   }
 }
 
-/** The next content of a file, for callers that write it in parts. Always call `close`. */
+/** The next content of a file, for callers that write it in chunks. Always call `close`. */
 export class DraftFile {
   readonly #temporary: string;
   readonly #file: number;
@@ -42,8 +42,8 @@ export class DraftFile {
     this.#file = fs.openSync(this.#temporary, 'wx', 0o600);
   }
 
-  write(part: string | Uint8Array): void {
-    fs.writeFileSync(this.#file, part);
+  write(chunk: string | Uint8Array): void {
+    fs.writeFileSync(this.#file, chunk);
   }
 
   commit(): void {

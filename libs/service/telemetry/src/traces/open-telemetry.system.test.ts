@@ -26,7 +26,7 @@ const open = (givenName?: string): OpenTelemetry =>
     onFault: (fault) => faults.push(fault),
   });
 
-describe('a part of a trace', () => {
+describe('a span of a trace', () => {
   it('belongs to the current part of its request', async () => {
     const traces = open();
     const request = traces.begin({ kind: 'request', name: 'GET /', requestIds: ['r1'] });

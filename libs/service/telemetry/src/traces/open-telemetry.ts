@@ -23,8 +23,8 @@ import {
 } from '@opentelemetry/sdk-trace';
 import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
-import type { Part, PartKind, PartOutcome, PartStart } from '@skein/messaging';
-import { OpenParts } from './open-parts';
+import type { TraceSpan, TraceSpanKind, TraceSpanOutcome, TraceSpanStart } from '@skein/messaging';
+import { OpenSpans } from './open-spans';
 import { batchSettings, chosenSampler, spanLimits } from './standard-settings';
 import { formatTraceparent, parseTraceparent } from './traceparent';
 import type { Traces, TracesOptions } from './traces';
@@ -32,7 +32,7 @@ import type { Traces, TracesOptions } from './traces';
 /** How long stopping waits for a collector that does not answer. */
 const closeLimitMs = 1_000;
 
-const spanKinds: Readonly<Record<PartKind, SpanKind>> = {
+const spanKinds: Readonly<Record<TraceSpanKind, SpanKind>> = {
   request: SpanKind.SERVER,
   served: SpanKind.SERVER,
   asked: SpanKind.CLIENT,
@@ -48,7 +48,7 @@ interface SpanOfRequests {
 export class OpenTelemetry implements Traces {
   readonly #provider: TracerProvider;
   readonly #tracer: Tracer;
-  readonly #openParts = new OpenParts<SpanContext>();
+  readonly #openSpans = new OpenSpans<SpanContext>();
 
   constructor(options: TracesOptions) {
     // During construction, the packages log only about their settings.
@@ -66,7 +66,7 @@ export class OpenTelemetry implements Traces {
     diag.disable();
   }
 
-  begin(start: PartStart): Part | undefined {
+  begin(start: TraceSpanStart): TraceSpan | undefined {
     const spans = this.#spans(start);
     const [lead] = spans;
     if (lead === undefined) return undefined;
@@ -74,7 +74,7 @@ export class OpenTelemetry implements Traces {
       start.kind === 'asked'
         ? []
         : spans.map(({ span, requestIds }) =>
-            this.#openParts.enter(requestIds, span.spanContext()),
+            this.#openSpans.enter(requestIds, span.spanContext()),
           );
     const { traceId, spanId, traceFlags } = lead.span.spanContext();
     return {
@@ -94,7 +94,7 @@ export class OpenTelemetry implements Traces {
   /**
    * One span for each trace that the part belongs to. The first one and each of the others have links to each other.
    */
-  #spans(start: PartStart): SpanOfRequests[] {
+  #spans(start: TraceSpanStart): SpanOfRequests[] {
     const { kind, requestIds, traceparent } = start;
     if (kind === 'request' || kind === 'served') {
       const parent = traceparent === undefined ? undefined : remote(traceparent);
@@ -117,14 +117,14 @@ export class OpenTelemetry implements Traces {
   #tracesOf(requestIds: readonly string[]) {
     const traces = new Map<string, { place: SpanContext; requestIds: string[] }>();
     for (const id of requestIds) {
-      const place = this.#openParts.at(id);
+      const place = this.#openSpans.at(id);
       if (place === undefined) continue;
       traces.getOrInsert(place.traceId, { place, requestIds: [] }).requestIds.push(id);
     }
     return traces;
   }
 
-  #span(start: PartStart, parent: SpanContext | undefined, links: Link[]): Span {
+  #span(start: TraceSpanStart, parent: SpanContext | undefined, links: Link[]): Span {
     const { kind, name, requestIds, facts } = start;
     const [requestId] = requestIds;
     const attributes = {
@@ -154,7 +154,11 @@ function remote(traceparent: string): SpanContext | undefined {
 }
 
 /** A refused request is an error for the client, but not for the server. */
-function endSpan(span: Span, { kind }: PartStart, { code, isFailure, facts }: PartOutcome): void {
+function endSpan(
+  span: Span,
+  { kind }: TraceSpanStart,
+  { code, isFailure, facts }: TraceSpanOutcome,
+): void {
   if (facts !== undefined) span.setAttributes(facts);
   if (code !== 'ok') {
     span.setAttribute('error.type', code);

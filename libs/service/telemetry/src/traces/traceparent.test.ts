@@ -20,7 +20,7 @@ describe('traceparent', () => {
     ['with more than this version has', `00-${traceId}-${spanId}-01-more`],
     ['of a version that is none', `ff-${traceId}-${spanId}-01`],
     ['of no trace', `00-${'0'.repeat(32)}-${spanId}-01`],
-    ['of no part', `00-${traceId}-${'0'.repeat(16)}-01`],
+    ['of no span', `00-${traceId}-${'0'.repeat(16)}-01`],
     ['in capitals', `00-${traceId.toUpperCase()}-${spanId}-01`],
   ])('rejects a header that is %s', (_what, text) => {
     expect(parseTraceparent(text)).toBeUndefined();

@@ -1,16 +1,17 @@
-// Names the part that a kernel lacks. For each missing module, nftables only says "No such file or
-// directory". So after a refusal, the parts that the refused rules use are tried one at a time.
+// Names the capability that a kernel lacks. For each missing module, nftables only says "No such
+// file or directory". So after a refusal, the capabilities that the refused rules use are tried one
+// at a time.
 
 import type { Change } from '@skein/kernel';
 import type { KernelLimits } from './share';
 import { natChain, tableWith } from './tables';
 import { tried } from './trials';
 
-export interface KernelPart {
-  /** Matches the nft commands that use the part. */
+export interface KernelCapability {
+  /** Matches the nft commands that use the capability. */
   readonly usedBy: RegExp;
   readonly family?: string;
-  /** A rule that needs only this part and those before it in the list. */
+  /** A rule that needs only this capability and those before it in the list. */
   readonly rule: string;
   readonly isNat?: true;
   /** Absent: it belongs to the core of nftables. */
@@ -18,18 +19,18 @@ export interface KernelPart {
 }
 
 /** Newer kernels refuse it in a user namespace. No feature needs it. */
-export const headerWrites: KernelPart = {
+export const headerWrites: KernelCapability = {
   usedBy: /\b(ether|arp|ip6?|icmp(v6)?|th|tcp|udp) \w+ set /,
   rule: 'ip ttl 1 ip ttl set 2',
 };
 
-const fib: KernelPart = {
+const fib: KernelCapability = {
   module: 'nft_fib_inet',
   usedBy: /^add rule inet .* fib /,
   rule: 'fib daddr type local',
 };
 
-const parts: readonly KernelPart[] = [
+const capabilities: readonly KernelCapability[] = [
   { module: 'nf_tables', usedBy: /^add /, rule: 'accept' },
   ...['netdev', 'bridge'].map((family) => ({
     module: `nf_tables with the family ${family}`,
@@ -60,9 +61,9 @@ export function lackOfModule(module: string, error: string): string {
   return `the kernel lacks the module ${module} (${error}). ${installModules}`;
 }
 
-/** Returns why the kernel refuses the part, or undefined if it has the part. */
-async function lackOfPart(
-  { family = 'inet', rule, isNat, module }: KernelPart,
+/** Returns why the kernel refuses the capability, or undefined if it has the capability. */
+async function lackOfCapability(
+  { family = 'inet', rule, isNat, module }: KernelCapability,
   netns: string,
   attempt: Attempt,
 ): Promise<string | undefined> {
@@ -74,10 +75,12 @@ async function lackOfPart(
   return module !== undefined && meansAbsence(error) ? lackOfModule(module, error) : error;
 }
 
-/** Tries the parts that the overlay can do without. Also returns why the kernel refuses each. */
+/**
+ * Tries the capabilities that the overlay can do without. Also returns why the kernel refuses each.
+ */
 export async function findLimits(netns: string, attempt: Attempt) {
-  const noWrites = await lackOfPart(headerWrites, netns, attempt);
-  const noFib = await lackOfPart(fib, netns, attempt);
+  const noWrites = await lackOfCapability(headerWrites, netns, attempt);
+  const noFib = await lackOfCapability(fib, netns, attempt);
   const limits: KernelLimits = {
     ...(noWrites !== undefined && { lacksHeaderWrites: true }),
     ...(noFib !== undefined && { lacksFib: true }),
@@ -90,15 +93,15 @@ export const meansAbsence = (error: string): boolean =>
   !error.includes('libnftables') &&
   /No such file|not supported|NOSUPPORT|Unknown device type|lacks the setting/i.test(error);
 
-/** Returns why the kernel refuses the first part that these nft commands use and it lacks. */
-export async function lackingPart(
+/** Returns why the kernel refuses the first capability that these nft commands use and it lacks. */
+export async function lackingCapability(
   commands: readonly string[],
   netns: string,
   attempt: Attempt,
 ): Promise<string | undefined> {
-  for (const part of parts) {
-    if (!commands.some((command) => part.usedBy.test(command))) continue;
-    const lack = await lackOfPart(part, netns, attempt);
+  for (const capability of capabilities) {
+    if (!commands.some((command) => capability.usedBy.test(command))) continue;
+    const lack = await lackOfCapability(capability, netns, attempt);
     if (lack !== undefined) return lack;
   }
   return undefined;

@@ -1,4 +1,4 @@
-// A part of `skein verify release`, which has hosts of its own.
+// A suite of `skein verify release`, which has hosts of its own.
 
 import { SkeinError } from '@skein/contracts';
 import { secondsSince } from '../checks';
@@ -8,7 +8,7 @@ import type { StepReport } from '../run';
 import type { RunOptions } from '../systems';
 import { serve, type Repository } from './repository';
 
-export interface Part {
+export interface Suite {
   readonly name: string;
   /** Programs of this machine, besides those of all booted hosts. */
   readonly programs: readonly string[];

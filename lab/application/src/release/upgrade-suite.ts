@@ -11,7 +11,7 @@ import { promote } from '../member-steps';
 import { runSteps } from '../run';
 import type { Operator, Step } from '../step';
 import { system, type Distribution } from '../systems';
-import type { Part } from './part';
+import type { Suite } from './suite';
 import { demandHosts, downloadUrl, forgetMirrors, serve } from './repository';
 
 /** Waits as the runbook says. */
@@ -25,7 +25,7 @@ async function apt(operator: Operator, host: HostId, args: string): Promise<void
 const release = lastRelease;
 const distribution: Distribution = 'debian-13';
 
-export const upgradePart: Part = {
+export const upgradeSuite: Suite = {
   name: 'upgrade',
   programs: [],
   // A maintainer keeps the earlier packages in the release's folder.

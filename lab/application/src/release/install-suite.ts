@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { demand } from '../checks';
 import type { HostId, Hosts } from '../hosts';
 import { ownArchitecture, system } from '../systems';
-import { runChecks, type Check, type Part } from './part';
+import { runChecks, type Check, type Suite } from './suite';
 import {
   demandHosts,
   forgetMirrors,
@@ -29,7 +29,7 @@ const changes = [
   ['h3', `-${ownArchitecture}.tar.gz`, /does not match its checksum/],
 ] as const;
 
-export const installPart: Part = {
+export const installSuite: Suite = {
   name: 'install',
   programs: [],
   run: async (repository, options) => {

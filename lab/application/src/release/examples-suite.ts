@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { demand } from '../checks';
 import { addressOf } from '../hosts';
 import { system } from '../systems';
-import { runChecks, type Check, type Part } from './part';
+import { runChecks, type Check, type Suite } from './suite';
 import { demandHosts, downloadUrl, forgetMirrors, pingAcross, tokenIn } from './repository';
 
 /** cloud-init reads only the files in its seed folder, and asks no metadata service. */
 const onlySeed =
   'datasource_list: [NoCloud]\nnetwork: {config: disabled}\npreserve_hostname: true\napt: {preserve_sources_list: true}';
 
-export const examplesPart: Part = {
+export const examplesSuite: Suite = {
   name: 'examples',
   programs: [],
   run: async (repository, options) => {

@@ -4,10 +4,12 @@
 
 import { append } from '@skein/basics';
 
-export class OpenParts<Place> {
+export class OpenSpans<Place> {
   readonly #places = new Map<string, Place[]>();
 
-  /** Until the returned function is called, further work for these requests belongs to this part. */
+  /**
+   * Until the returned function is called, further work for these requests belongs to this span.
+   */
   enter(requestIds: readonly string[], place: Place): () => void {
     for (const id of requestIds) append(this.#places, id, place);
     return () => this.#leave(requestIds, place);
@@ -17,7 +19,7 @@ export class OpenParts<Place> {
     return this.#places.get(requestId)?.at(-1);
   }
 
-  /** Number of requests with an open part. */
+  /** Number of requests with an open span. */
   get size(): number {
     return this.#places.size;
   }

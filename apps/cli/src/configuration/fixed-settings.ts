@@ -1,4 +1,4 @@
-// Refuses a file that differs from a network in a part that no request can change. Pure.
+// Refuses a file that differs from a network in a setting that no request can change. Pure.
 
 import { SkeinError } from '@skein/contracts';
 import { canonicalJson } from '@skein/share';
@@ -8,7 +8,7 @@ import type { NetworkSettings } from './file-format';
 
 const familyOf = (subnet: { cidr: string }) => (subnet.cidr.includes(':') ? 'ipv6' : 'ipv4');
 
-export function demandSameFixedParts({ record }: NetworkState, wanted: NetworkSettings): void {
+export function demandSameFixedSettings({ record }: NetworkState, wanted: NetworkSettings): void {
   const refuse = (field: string, what: string): never => {
     const message = `Network ${record.name} has ${what}, which cannot change. Follow it in the file, or delete the network first`;
     throw new SkeinError('network_differs', message, { field });
@@ -29,10 +29,10 @@ export function demandSameFixedParts({ record }: NetworkState, wanted: NetworkSe
     const given =
       listed.find((subnet) => subnet.cidr === own.cidr) ??
       refuse('subnets', `the subnet ${own.cidr}`);
-    for (const part of ['range', 'gateway', 'reserved'] as const) {
-      const text = canonicalJson(own[part]);
-      if (canonicalJson(given[part] ?? own[part]) !== text)
-        refuse('subnets', `in ${own.cidr} the ${part} ${text}`);
+    for (const setting of ['range', 'gateway', 'reserved'] as const) {
+      const text = canonicalJson(own[setting]);
+      if (canonicalJson(given[setting] ?? own[setting]) !== text)
+        refuse('subnets', `in ${own.cidr} the ${setting} ${text}`);
     }
   }
 }

@@ -2,10 +2,10 @@
 
 import { patiently } from '../kernels/pair';
 import { system } from '../systems';
-import { runChecks, type Check, type Part } from './part';
+import { runChecks, type Check, type Suite } from './suite';
 import { demandHosts, forgetMirrors, installLine, pingAcross } from './repository';
 
-export const arm64Part: Part = {
+export const arm64Suite: Suite = {
   name: 'arm64',
   programs: ['qemu-system-aarch64', 'qemu-aarch64-static', 'mkfs.ext4'],
   run: async (repository, options) => {

@@ -15,7 +15,7 @@ import { Transfers } from './transfers';
 import type { Answer, MemberReport, ReplicaFact, ReplicaPorts } from './types';
 import { Contacts } from './contacts';
 
-/** What the parts can use of the replica core. */
+/** What the components can use of the replica core. */
 export interface CoreAccess {
   readonly settings: ReplicaSettings;
   readonly ports: ReplicaPorts;
@@ -29,7 +29,7 @@ export interface CoreAccess {
   said(fact: ReplicaFact): void;
 }
 
-export interface Parts {
+export interface Components {
   readonly proposals: Proposals;
   readonly reads: ReadRounds;
   readonly leaderTasks: LeaderTasks;
@@ -42,7 +42,7 @@ export interface Parts {
   readonly rest: Rest;
 }
 
-export function partsOf(whole: CoreAccess, restored: RestoredState): Parts {
+export function componentsOf(whole: CoreAccess, restored: RestoredState): Components {
   const { settings, ports, raft, store } = whole;
   const nowMs = (): number => ports.clock.nowMs();
   const wallMs = (): number => ports.clock.wallMs();
