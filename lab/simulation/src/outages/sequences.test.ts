@@ -277,6 +277,24 @@ it.each([
   expect(unreachable()).toEqual([]);
 });
 
+it('gives up on a failed manager while Docker still has time to wait for a lost host', async () => {
+  const { engine } = worker;
+  const containers = [db, await cluster.run(worker, { name: 'web' })];
+  await cluster.wait(2_000);
+  for (const container of containers) await cluster.finish(engine.stop(container));
+  await cluster.wait(2_000);
+  cluster.turnOff(cluster.host('h1'));
+  const startedAtMs = cluster.simulation.queue.nowMs;
+  const starts = Promise.all(containers.map((container) => engine.start(container)));
+  cluster.simulation.ran();
+  await cluster.wait(1_000);
+  expect(containers.filter(({ run }) => run)).toEqual([]);
+  cluster.turnManagersOff();
+  await cluster.finish(starts);
+  expect(containers.map(({ error }) => error)).toEqual(['', '']);
+  expect(cluster.simulation.queue.nowMs - startedAtMs).toBeLessThan(8_000);
+});
+
 it('still reaches a restarted container when it learns late of the grant of its address', async () => {
   const { network } = cluster.nats;
   const cutOff = (host: string, change: 'cut' | 'heal'): void => {

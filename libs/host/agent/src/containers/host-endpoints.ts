@@ -14,7 +14,7 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { elapsed, type Waiters } from '@skein/basics';
+import { atMost, elapsed, type Waiters } from '@skein/basics';
 import { canonicalJson } from '@skein/share';
 import { chooseAddresses, hasRun, idleUses, isGivenUp, isGuessed } from '@skein/uses';
 import {
@@ -76,6 +76,9 @@ const descriptionWaitMs = 3_000;
 const storeWaitMs = 1_500;
 /** How long it then waits for a silent host, which may be the manager that has just failed. */
 const peersWaitMs = 300;
+/** A start without a manager needs this much of its limit for the other hosts and its runtime. */
+const finishAloneMs = 5_000;
+const managerPollMs = 200;
 
 /** By this text in a container's error, the agent knows that it must repeat the start. */
 export const repeatedStartText =
@@ -225,12 +228,14 @@ export class HostEndpoints {
     if (choice.kind === 'ask') {
       await Promise.all(choice.released.map((use) => reports.settled(use, registryTimeoutMs)));
       const abandon = (): void => void this.tryDetach(id, request.network);
+      // Invariant (P12): if the manager fails meanwhile, the host's own addresses may do.
+      const needsManager = (): boolean => ['ask', 'refuse'].includes(choose().kind);
+      const mustGoOn = (): boolean => this.#mustFinishAlone(limit) && !needsManager();
+      const whileNeeded = { remainingMs: () => (mustGoOn() ? 0 : limit.remainingMs()) };
       try {
-        return await this.attaches.attach(request, choice.preferred, limit, abandon);
+        return await this.attaches.attach(request, choice.preferred, whileNeeded, abandon);
       } catch (thrown) {
-        // Invariant (P12): if the manager has failed meanwhile, the host's own addresses may do.
-        const needsManager = ['ask', 'refuse'].includes(choose().kind);
-        throw needsManager || !mayPass(SkeinError.from(thrown)) ? thrown : new UsedIdError();
+        throw needsManager() || !mayPass(SkeinError.from(thrown)) ? thrown : new UsedIdError();
       }
     }
     if (choice.kind === 'repeat') throw new SkeinError('unavailable', repeatedStartText);
@@ -319,15 +324,25 @@ export class HostEndpoints {
    * Invariant (P12): after that, a grant that this host has is enough for the container to start.
    */
   async #waitForNewGrant(request: AttachRequest, limit: TimeLimit): Promise<void> {
+    const { own, time } = this.options;
+    const { endpointId: id } = request;
+    const mayGoOn = (): boolean => {
+      const use = own.running(id);
+      return use !== undefined && !isFenced(this.side.share(), use.networkId);
+    };
+    let isWaiting = true;
+    const whileWaiting = { remainingMs: () => (isWaiting ? limit.remainingMs() : 0) };
+    const answered = this.attaches.waitForHosts(request, whileWaiting).then(() => true);
     try {
-      await this.attaches.waitForHosts(request, limit);
+      while (isWaiting) {
+        if (await atMost(time, managerPollMs, answered)) return;
+        isWaiting = !this.#mustFinishAlone(limit) || !mayGoOn();
+      }
     } catch (thrown) {
-      const use = this.options.own.running(request.endpointId);
-      if (use === undefined || isFenced(this.side.share(), use.networkId)) throw thrown;
-      if (!isForLackOfManager(thrown, this.#whileManagerAnswers(limit))) throw thrown;
-      await this.#tellHosts(use.networkId);
-      this.#demandPlugged(use.id);
+      if (!mayGoOn() || !isForLackOfManager(thrown, this.#whileManagerAnswers(limit))) throw thrown;
     }
+    await this.#tellHosts(this.#demandRunning(id).networkId);
+    this.#demandPlugged(id);
   }
 
   /**
@@ -357,6 +372,11 @@ export class HostEndpoints {
       }
     }
     await this.#tellHosts(known.networkId);
+  }
+
+  /** Whether a call has no more time to wait for the managers to return. */
+  #mustFinishAlone(limit: TimeLimit): boolean {
+    return !this.cluster.hasManager && limit.remainingMs() < finishAloneMs;
   }
 
   #whileManagerAnswers(limit: TimeLimit): TimeLimit {
