@@ -112,6 +112,13 @@ export default tseslint.config(
         {
           // The lab runs the controllers of apps, and `single` their services. test/repository checks that no other project does.
           allow: ['/apps/.+\\.controller$', '^\\.\\./\\.\\./[a-z-]+/src/service$'],
+          // Only tests close these circles, by using the fixtures of another project.
+          ignoredCircularDependencies: [
+            ['!simulation', 'simulation'],
+            ['kernel', 'dataplane'],
+          ],
+          // The bundler splits by file, so a program can load only part of a project on demand.
+          checkDynamicDependenciesExceptions: ['@skein/**'],
           depConstraints: [
             ...Object.entries(groups).map(([group, imported]) => ({
               sourceTag: `group:${group}`,
