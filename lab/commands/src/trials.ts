@@ -61,6 +61,7 @@ const testDownloads = [
   'clients',
   'kubernetes',
   'current-caddy',
+  'current-compose',
   'pebble',
 ];
 /** The lists in lab/sabotage also take over an hour together. */

@@ -1,0 +1,82 @@
+// The starts that a drain has refused: which of them the agent repeats.
+
+import { expect } from '@jest/globals';
+import { eventually } from '@skein/waiting';
+import { serving, type Case, type Scene } from './scene';
+
+/** Returns a function that ends the drain. */
+async function drain(scene: Scene): Promise<() => Promise<string>> {
+  const { host } = scene.runtime;
+  const undrain = (): Promise<string> => scene.onManager(`skein host undrain ${host}`);
+  scene.atEnd(undrain);
+  await scene.onManager(`skein host drain ${host}`);
+  return undrain;
+}
+
+async function expectRefused(scene: Scene, line: string): Promise<void> {
+  await expect(scene.cli(line)).rejects.toThrow(/drain/);
+}
+
+/** Waits until the faults with this code name exactly these containers. */
+async function untilNamed(scene: Scene, code: string, containers: string[]): Promise<void> {
+  await eventually(async () => {
+    const faults = (await scene.faults()).filter((fault) => fault.code === code);
+    const named = faults.flatMap((fault) => fault.containers ?? []);
+    // A user's container may be named with or without the user's domain.
+    expect({ [code]: named.map((name) => name.split('.')[0]) }).toEqual({ [code]: containers });
+  });
+}
+
+export const drainCases: readonly Case[] = [
+  {
+    title: 'a container that a drain has refused is named, and starts when the drain ends',
+    run: async (scene) => {
+      await scene.serve('waiter', '--restart always');
+      await scene.untilPages('waiter', ['waiter']);
+      const undrain = await drain(scene);
+      await scene.cli('stop -t 0 waiter');
+      await expectRefused(scene, 'start waiter');
+      await untilNamed(scene, 'host_draining', ['waiter']);
+      await undrain();
+      await scene.untilPages('waiter', ['waiter']);
+      await untilNamed(scene, 'host_draining', []);
+    },
+  },
+  {
+    title: 'a pod that a drain has refused is named, and starts when the drain ends',
+    notFor: { docker: 'Docker has no pods.' },
+    run: async (scene) => {
+      await scene.cli(
+        `pod create --network ${scene.open} blog`,
+        `run -d --pod blog --name blog-web --restart always busybox ${serving('blog')}`,
+      );
+      await scene.untilPages('blog', ['blog']);
+      const undrain = await drain(scene);
+      await scene.cli('pod stop -t 0 blog');
+      await expectRefused(scene, 'pod start blog');
+      await untilNamed(scene, 'host_draining', ['blog-web']);
+      await undrain();
+      await scene.untilPages('blog', ['blog']);
+      await untilNamed(scene, 'host_draining', []);
+    },
+  },
+  {
+    title: 'a container whose first start a drain has refused is named, and left alone',
+    run: async (scene) => {
+      await scene.serve('witness', '--restart always');
+      await scene.untilPages('witness', ['witness']);
+      const undrain = await drain(scene);
+      const options = `--name newcomer --restart always --network ${scene.open}`;
+      await expectRefused(scene, `run -d ${options} busybox ${serving('newcomer')}`);
+      await untilNamed(scene, 'start_failed', ['newcomer']);
+      await scene.cli('stop -t 0 witness');
+      await expectRefused(scene, 'start witness');
+      await undrain();
+      // The start of the witness shows that the agent has repeated the starts.
+      await scene.untilPages('witness', ['witness']);
+      await untilNamed(scene, 'host_draining', []);
+      expect(await scene.inspect('newcomer', '{{.State.Running}}')).toBe('false');
+      await untilNamed(scene, 'start_failed', ['newcomer']);
+    },
+  },
+];
