@@ -27,6 +27,17 @@ async function expectServesAt(scene: Scene, name: string, address: string): Prom
   await scene.untilPages(name, [name]);
 }
 
+/** Runs `crash` on the container `crasher` while the agent is stopped. */
+async function expectDetachedAfter(scene: Scene, crash: () => Promise<void>): Promise<void> {
+  await scene.serve('crasher');
+  const address = await settledAddress(scene, 'crasher');
+  await scene.stopAgent();
+  await crash();
+  await scene.startAgent();
+  await soon(async () => expect(await stateOf(scene, address)).not.toBe('attached'));
+  await scene.untilPages('crasher', ['none']);
+}
+
 export const addressCases: readonly Case[] = [
   {
     title: 'a container keeps its address through a restart, and while it is stopped',
@@ -90,18 +101,23 @@ END
   },
   {
     title: 'a container that crashes while the agent is stopped loses its endpoint afterwards',
-    run: async (scene) => {
-      await scene.serve('crasher');
-      const address = await settledAddress(scene, 'crasher');
-      const processes = await scene.inspect('crasher', scene.runtime.processesFormat);
-      await scene.stopAgent();
-      await scene.asRoot(`kill -KILL ${processes}`);
-      // Docker first waits for its plugin, and then gives the call up. Podman notices nothing.
-      if (scene.runtime.command === 'docker')
+    run: (scene) =>
+      expectDetachedAfter(scene, async () => {
+        await scene.asRoot(`kill -KILL ${await scene.inspect('crasher', '{{.State.Pid}}')}`);
+        // The runtime first waits for its plugin, and then gives the call up.
         await scene.untilInspected('crasher', '{{.State.Running}}', 'false');
-      await scene.startAgent();
-      await soon(async () => expect(await stateOf(scene, address)).not.toBe('attached'));
-      await scene.untilPages('crasher', ['none']);
+      }),
+  },
+  {
+    title: 'a container that is killed together with its monitor loses its endpoint',
+    notFor: {
+      docker: 'Docker has no conmon.',
+      podman: 'Podman still calls it running, and may use its namespace for the next start.',
     },
+    run: (scene) =>
+      expectDetachedAfter(scene, async () => {
+        const processes = await scene.inspect('crasher', '{{.State.ConmonPid}} {{.State.Pid}}');
+        await scene.asRoot(`kill -KILL ${processes}`);
+      }),
   },
 ];

@@ -16,15 +16,12 @@ export interface Runtime {
   readonly systemctl: string;
   /** The unit of the system that serves the runtime's API to the agent, and its socket. */
   readonly api: { readonly unit: string; readonly socket: string };
-  /** Prints the ids of a container's process and of the monitor that would report its end. */
-  readonly processesFormat: string;
 }
 
 const podman = {
   command: 'podman',
   compose: 'podman-compose',
   composeJoint: '_',
-  processesFormat: '{{.State.ConmonPid}} {{.State.Pid}}',
 } as const;
 
 export const docker: Runtime = {
@@ -37,7 +34,6 @@ export const docker: Runtime = {
   composeJoint: '-',
   systemctl: 'systemctl',
   api: { unit: 'docker.service', socket: '/run/docker.sock' },
-  processesFormat: '{{.State.Pid}}',
 };
 
 export const runtimes: readonly Runtime[] = [

@@ -1,4 +1,4 @@
-// What many parts of the runtimes' plugins are given. A part's options name those that it needs.
+// The objects that many classes of this library are given. Each class names those that it needs.
 
 import type { HostEndpoints } from '@skein/agent';
 import type { Time } from '@skein/basics';

@@ -123,9 +123,9 @@ export interface CniCall extends InterfaceSpec {
 
 /** `text` has the environment's values, each with a zero byte after it, and then the configuration. */
 export function readCall(text: string): CniCall {
-  const parts = text.split('\0');
-  const [command = '', containerId = '', netns = '', ifname = '', args = ''] = parts;
-  const config = readConfig(parts.slice(5).join('\0'));
+  const fields = text.split('\0');
+  const [command = '', containerId = '', netns = '', ifname = '', args = ''] = fields;
+  const config = readConfig(fields.slice(5).join('\0'));
   const { cniVersion: version, name, runtimeConfig = {}, prevResult: previous } = config;
   if (!versions.includes(version as (typeof versions)[number])) {
     const supported = `supported are ${versions.join(', ')}`;
@@ -189,8 +189,8 @@ function nomadServiceOf(args: ReadonlyMap<string, string>): string | undefined {
   const [job, group] = [args.get('NOMAD_JOB_ID')?.split('/')[0], args.get('NOMAD_GROUP_NAME')];
   const namespace = args.get('NOMAD_NAMESPACE') || 'default';
   if (!job || !group) return undefined;
-  const parts = namespace === 'default' ? [job, group] : [namespace, job, group];
-  return newEndpointNameSchema.safeParse(parts.join('-').replaceAll(/[^\w.-]/g, '-')).data;
+  const words = namespace === 'default' ? [job, group] : [namespace, job, group];
+  return newEndpointNameSchema.safeParse(words.join('-').replaceAll(/[^\w.-]/g, '-')).data;
 }
 
 function readConfig(text: string): z.output<typeof configSchema> {

@@ -107,7 +107,7 @@ export interface FailedStart {
    * - `boot`: a booting Docker could not tell whose start it was.
    * - `refusal`: Skein has refused it for a reason that an operator must remove.
    * - `dependency`: the container `awaited` did not run.
-   * - `other`: Skein has no part in it.
+   * - `other`: Skein has not caused it.
    */
   readonly cause: 'outage' | 'boot' | 'refusal' | 'dependency' | 'other';
   readonly error: string;

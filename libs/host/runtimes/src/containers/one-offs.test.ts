@@ -28,6 +28,7 @@ const stranger = { project: '', isOneOff: false };
 it.each([
   ['a step of Compose 5.3', built, {}, oneOff],
   ['a step from the image that Compose has built', hook, built, oneOff],
+  ['a step of a Compose without a version', { ...hook, ...compose({ version: '' }) }, {}, oneOff],
   ['a step whose image is gone', hook, null, oneOff],
   ['another container of that image', built, built, stranger],
   ['a container whose image is gone', built, null, stranger],

@@ -13,8 +13,10 @@ const sharedKeys = ['project', 'service', 'version'].map((key) => `${composeLabe
 
 /** Whether the container is a step of Compose's `pre_start`, or has these labels from its image. */
 export function mayBeStep(labels: Labels): boolean {
-  const isLabeled = ['container-number', 'oneoff'].some((key) => composeLabel({ labels }, key));
-  return !isLabeled && sharedKeys.every((key) => labels[key]);
+  const has = (key: string): boolean => Boolean(labels[`${composeLabelPrefix}${key}`]);
+  if (has('container-number') || has('oneoff')) return false;
+  // Some builds of Compose leave their version empty.
+  return has('project') && has('service') && (has('hook') || has('version'));
 }
 
 /** Compose 5.3 does not label its steps as hooks. `ofImage` is null if the image is not known. */

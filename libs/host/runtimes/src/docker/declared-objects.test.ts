@@ -20,7 +20,10 @@ const objectOf = (id: string): EngineNetwork => ({
 it('keeps a network whose object it has found without saved state, until that object is gone', async () => {
   const reports: boolean[] = [];
   const declared = new DeclaredObjects({
-    usedNetworks: { mutex: new Mutex(), report: (isUsed: (asked: object) => boolean) => reports.push(isUsed(network)) },
+    usedNetworks: {
+      mutex: new Mutex(),
+      report: (isUsed: (asked: object) => boolean) => reports.push(isUsed(network)),
+    },
     pluginState: { bindings: new Map(), replacements: new Map(), placeholders: new Map() },
   } as never);
   await declared.report([objectOf('found')]);

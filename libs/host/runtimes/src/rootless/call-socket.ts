@@ -106,13 +106,16 @@ export class CallSocket {
     const { promise, resolve, reject } = Promise.withResolvers<RootlessCall>();
     const refuse = (reason: string): void => reject(new SkeinError('invalid_request', reason));
     const cancel = this.options.time.after(sendWithinMs, () => refuse('The call is incomplete'));
-    const parts: Buffer[] = [];
-    const take = (part: Buffer): void => {
-      parts.push(part);
+    const chunks: Buffer[] = [];
+    const take = (chunk: Buffer): void => {
+      chunks.push(chunk);
       if (socket.bytesRead > maxCallBytes)
         return refuse(`The limit of a call is ${maxCallBytes} bytes`);
-      if (!part.includes('\n')) return;
-      const call = tryOr(() => callSchema.parse(JSON.parse(Buffer.concat(parts).toString())), null);
+      if (!chunk.includes('\n')) return;
+      const call = tryOr(
+        () => callSchema.parse(JSON.parse(Buffer.concat(chunks).toString())),
+        null,
+      );
       if (call === null) refuse("The call is not one of Skein's plugin");
       else resolve(call);
     };

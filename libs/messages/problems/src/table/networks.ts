@@ -49,7 +49,7 @@ export const networkProblems = {
       "{place} is also in Podman's network {other}, so it resolves the names of only one of its networks",
   },
   sidecar_left: {
-    text: 'A Docker container uses the network of another container, which has restarted without it.',
+    text: 'A container uses the network of another container, which has restarted without it.',
     remedy: 'Restart it too.',
     facts: '{place} has no network: it used that of {owner}, which has restarted since',
   },

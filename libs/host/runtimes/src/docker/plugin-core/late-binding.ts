@@ -75,10 +75,12 @@ export function objectsOfPool(
     subnets.some((each) => prefixOf(each.cidr) === subnet),
   );
   const isOtherPool = (id: string): boolean => id !== poolId && latePoolOf(id)?.subnet === subnet;
-  const unclaimed = withSubnet.filter(({ id }) => !bindings.get(id)?.pools?.some(isOtherPool));
+  const withoutOtherPool = withSubnet.filter(
+    ({ id }) => !bindings.get(id)?.pools?.some(isOtherPool),
+  );
   const standForOneNetwork = (some: readonly EngineNetwork[]): boolean =>
     new Set(some.map((object) => namedNetwork(object) ?? object.name)).size === 1;
-  const found = [withSubnet, unclaimed].find(standForOneNetwork);
+  const found = [withSubnet, withoutOtherPool].find(standForOneNetwork);
   if (found !== undefined) return found;
   if (withSubnet.length === 0)
     return refuse('network_not_found', `No Docker network on this host has the subnet ${subnet}`);
