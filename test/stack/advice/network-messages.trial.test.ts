@@ -277,7 +277,7 @@ describe('a field of CNI that Skein does not support', () => {
         (name) => user.json(`network show ${name}`),
       );
     const refusal = await create({ lease_range: { start_ip: '10.76.0.129' } }).catch(String);
-    const step = 'cni/netavark-call: skein network create --subnet';
+    const step = 'podman/netavark-call: skein network create --subnet';
     await user.follows(step, refusal as string, { RANGE: '10.76.0.128/25' });
     await create({});
     expect(await attach('podman', 'podman-a')).toBe('10.76.0.128');
