@@ -6,6 +6,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 export interface SimulatedContainer {
   readonly name: string;
   state?: string;
+  pid?: number;
   health?: string;
   checkIntervalMs?: number;
   labels?: Record<string, string>;
@@ -32,8 +33,6 @@ export class SimulatedPodman {
   statusOf: (request: string) => number = () => 200;
   readonly #server: Server;
   readonly #streams = new Set<ServerResponse>();
-  /** The requests that wait for a stop, with the names of their containers. */
-  readonly #waits = new Map<ServerResponse, string>();
 
   constructor() {
     this.#server = createServer(({ method, url = '' }, response) => {
@@ -44,10 +43,6 @@ export class SimulatedPodman {
       if (response.statusCode === 200) this.#answer(route, searchParams, response);
       else response.end('refused');
     });
-  }
-
-  get awaited(): string[] {
-    return [...this.#waits.values()].sort();
   }
 
   get isFollowed(): boolean {
@@ -65,8 +60,6 @@ export class SimulatedPodman {
   /** Changes a container. Without an action, Podman sends no event for that. */
   change(name: string, facts: Partial<SimulatedContainer>, action?: string): void {
     const container = Object.assign(this.containers.find((own) => own.name === name) ?? {}, facts);
-    for (const [response, awaited] of this.#waits)
-      if (awaited === name && facts.state === 'stopping') response.end('-1');
     const Actor = { ID: idOf(name), Attributes: {} };
     const event = { Type: 'container', Action: action, Actor, HealthStatus: container.health };
     if (action) for (const stream of this.#streams) stream.write(`${JSON.stringify(event)}\n`);
@@ -75,14 +68,11 @@ export class SimulatedPodman {
   #answer(route: string, query: URLSearchParams, response: ServerResponse): void {
     const [kind, id, verb] = route.split('/');
     const container = this.containers.find(({ name }) => idOf(name) === id);
-    response.on('close', () =>
-      [this.#streams, this.#waits].forEach((open) => open.delete(response)),
-    );
+    response.on('close', () => this.#streams.delete(response));
     if (kind === 'events')
       return this.#streams.add(response.writeHead(200)) && response.flushHeaders();
     if (id === 'json') return void response.end(JSON.stringify(this.#list(query)));
     if (container === undefined) return void response.writeHead(404).end();
-    if (verb === 'wait') return void this.#waits.set(response, container.name);
     if (verb === 'start') {
       this.started.push(container.name);
       container.state = 'running';
@@ -93,13 +83,14 @@ export class SimulatedPodman {
   #list(query: URLSearchParams): object[] {
     const { id, pod } = JSON.parse(query.get('filters') ?? '{}') as Record<string, string[]>;
     return this.containers
-      .filter(
-        (own) => (id?.includes(idOf(own.name)) ?? true) && (pod?.includes(own.pod ?? '') ?? true),
-      )
+      .filter(({ name }) => id?.some((pattern) => new RegExp(pattern).test(idOf(name))) ?? true)
+      .filter((own) => pod?.includes(own.pod ?? '') ?? true)
       .map((own) => ({
         Id: idOf(own.name),
         Names: [own.name],
         State: own.state ?? 'running',
+        Status: own.health,
+        Pid: own.pid,
         Labels: own.labels,
         Networks: own.owner ? [] : ['web'],
         IsInfra: own.isInfra,
@@ -119,6 +110,7 @@ function inspectionOf(container: SimulatedContainer): object {
     Dependencies: owner ? [idOf(owner)] : [],
     State: {
       Status: state,
+      Pid: container.pid,
       StartedAt: hasRun ? '2026-01-01T00:00:00Z' : '0001-01-01T00:00:00Z',
       StoppedByUser: container.isStoppedByUser,
       Health: { Status: health ?? '' },

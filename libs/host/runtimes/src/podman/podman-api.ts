@@ -21,6 +21,9 @@ const summarySchema = z.object({
   Id: z.string(),
   Names: z.array(z.string()),
   State: z.string(),
+  /** The result of its health check. */
+  Status: z.string().default(''),
+  Pid: z.int().default(0),
   Labels: labelsSchema,
   Networks: z.array(z.string()).nullish(),
   /** It holds the namespaces of its pod. */
@@ -203,14 +206,6 @@ export class PodmanApi {
   async start(id: string): Promise<void> {
     const request = { method: 'POST', headersTimeoutMs: startTimeoutMs };
     await this.#call(this.#promptClient, `containers/${encodeURIComponent(id)}/start`, request);
-  }
-
-  /** Resolves when the container has got its stop signal. Podman looks at the given interval. */
-  async untilStopping(id: string, intervalMs: number, signal: AbortSignal): Promise<void> {
-    const query = new URLSearchParams({ condition: 'stopping', interval: `${intervalMs}ms` });
-    const route = `containers/${encodeURIComponent(id)}/wait?${query}`;
-    const request = { method: 'POST', headersTimeoutMs: Infinity, signal };
-    await this.#call(this.#promptClient, route, request);
   }
 
   /** Returns Podman's events. Skips those that cannot be parsed. */

@@ -5,12 +5,14 @@ import type { Share, ShareEndpoint } from '@skein/contracts';
 import { cniIdStart } from '@skein/share';
 import { defaultName, interfaceDigest, interfaceDigestIn, uidOf } from '../cni/endpoint-ids';
 import type { ContainerEndpoint } from '../containers/container';
+import { replicaIds } from '../containers/reports/replicas';
 
 interface Index {
   readonly share: Share;
   readonly ids: ReadonlySet<string>;
   readonly interfaces: readonly string[];
   readonly byDigest: ReadonlyMap<string, readonly ShareEndpoint[]>;
+  replicaIds?: ReadonlySet<string>;
 }
 
 export class PodmanEndpoints {
@@ -30,6 +32,11 @@ export class PodmanEndpoints {
 
   isOwn(endpointId: string): boolean {
     return endpointId.startsWith(cniIdStart) && uidOf(endpointId) === this.uid;
+  }
+
+  isReplica(endpointId: string): boolean {
+    const index = this.#current;
+    return (index.replicaIds ??= replicaIds(index.share)).has(endpointId);
   }
 
   of(containerId: string): ContainerEndpoint[] {

@@ -22,7 +22,7 @@ let compareRegularly: (() => void) | undefined;
 const time: Time = {
   ...systemTime,
   after: (ms, run, isRegular) => {
-    if (!isRegular) return systemTime.after(ms / 100, run);
+    if (!isRegular || ms <= 1_000) return systemTime.after(ms / 100, run);
     compareRegularly = run;
     return () => undefined;
   },
@@ -52,12 +52,12 @@ function endpointIdOf(name: string): string {
   return `${idPrefixes(key).ofInterface}1`;
 }
 
-/** Starts the agent on a host whose share has an endpoint for each of these names. */
-function run(attached: readonly string[], containers: SimulatedContainer[]): void {
+/** Starts the agent on a host whose share has an endpoint for each name, all with these aliases. */
+function run(attached: string[], containers: SimulatedContainer[], aliases: string[] = []): void {
   podman.containers = containers;
   host.endpointsInShare = attached.map((name) => {
     const sandbox = { netns: `/run/netns/${name}`, interface: 'eth0' };
-    return { id: endpointIdOf(name), host: 'h1', networkId: 'n1', name, aliases: [], mac, sandbox };
+    return { id: endpointIdOf(name), host: 'h1', networkId: 'n1', name, aliases, mac, sandbox };
   });
   startAgent();
 }
@@ -118,15 +118,39 @@ describe('reports', () => {
     expect(lists()).toBe(before);
   });
 
-  it.each(['web', 'member'])('tell when %s begins to stop, which has no event', async (name) => {
+  it.each([
+    ['web', 'web'],
+    ['member', 'infra'],
+  ])('tell when the replica %s begins to stop, which has no event', async (name, attached) => {
     const pod = { pod: 'shop', owner: 'infra' };
     run(
       ['web', 'infra'],
       [{ name: 'web' }, { name: 'infra', pod: 'shop', isInfra: true }, { name: 'member', ...pod }],
+      ['shop'],
     );
-    await eventually(() => expect(podman.awaited).toEqual(['infra', 'member', 'web']));
+    await reported(attached, { readiness: 'ready' });
     podman.change(name, { state: 'stopping' });
-    await reported(name === 'web' ? 'web' : 'infra', { readiness: 'stopping' });
+    await reported(attached, { readiness: 'stopping' });
+  });
+
+  it('inspect a guest only after a start, since Podman can deadlock at its removal', async () => {
+    const member = { name: 'member', pod: 'shop', owner: 'infra', pid: 7, health: 'starting' };
+    const inspections = (): number =>
+      podman.requests.filter((line) => line === `GET containers/${idOf('member')}/json`).length;
+    run(['infra'], [{ name: 'infra', pod: 'shop', isInfra: true }, member]);
+    await reported('infra', { readiness: 'starting' });
+    await eventually(() => expect(podman.isFollowed).toBe(true));
+    for (const [facts, action, readiness] of [
+      [{ health: 'unhealthy' }, 'health_status', 'unhealthy'],
+      [{ state: 'exited', pid: 0 }, 'died', 'ready'],
+    ] as const) {
+      podman.change('member', facts, action);
+      await reported('infra', { readiness });
+    }
+    expect(inspections()).toBe(1);
+    podman.change('member', { state: 'running', pid: 8, health: 'starting' }, 'start');
+    await reported('infra', { readiness: 'starting' });
+    expect(inspections()).toBe(2);
   });
 
   it('have the result of a health check whose event is turned off', async () => {
@@ -191,10 +215,10 @@ it('releases the kept addresses of removed containers, and not of a stopped cont
 
 it('lets go of Podman when its last container has left', async () => {
   run(['web'], [{ name: 'web' }]);
-  await eventually(() => expect([podman.isFollowed, podman.awaited]).toEqual([true, ['web']]));
+  await eventually(() => expect(podman.isFollowed).toBe(true));
   host.endpointsInShare = [];
   compareRegularly?.();
-  await eventually(() => expect([podman.isFollowed, podman.awaited]).toEqual([false, []]));
+  await eventually(() => expect(podman.isFollowed).toBe(false));
 });
 
 describe('a refused start', () => {

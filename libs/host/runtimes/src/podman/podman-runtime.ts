@@ -8,6 +8,7 @@ import { isAlive, skeinAttachments } from '../containers/container';
 import type { Container, ListedContainer } from '../containers/container';
 import type { ContainerEvent, KeptUse, Runtime } from '../containers/runtime';
 import type { Needs } from '../needs';
+import { Inspections } from './inspections';
 import { PodmanRefusal, type ContainerSummary, type Inspection } from './podman-api';
 import type { PodmanApi, PodmanEvent } from './podman-api';
 import { containerOf, listedContainerOf, namespaceOwnerOf, networksOf } from './podman-container';
@@ -49,10 +50,12 @@ const kindsOfActions: ReadonlyMap<string, ContainerEvent['kind']> = new Map([
 ]);
 /** Each attempt to follow the events compares all containers, which takes a tenth of this. */
 const pauseMsPerContainer = 100;
+const shortIdLength = 12;
 
 export class PodmanRuntime implements Runtime<PodmanContainer> {
   readonly mayHangOnPaused = false;
   readonly #endpoints: PodmanEndpoints;
+  readonly #inspections: Inspections;
   readonly #silentChanges: SilentChanges;
   /** By Podman's id: the container whose network namespace one uses. That never changes. */
   readonly #owners = new Map<string, string | undefined>();
@@ -61,8 +64,10 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   constructor(private readonly options: PodmanRuntimeOptions) {
     const { hostId, api, endpoints, user, time } = options;
     this.#endpoints = new PodmanEndpoints(hostId, user?.uid, endpoints.side);
+    this.#inspections = new Inspections(api, user?.maxContainers ?? Infinity);
     this.#silentChanges = new SilentChanges({
-      untilStopping: (id, intervalMs, signal) => api.untilStopping(plainId(id), intervalMs, signal),
+      isReplica: (endpointId) => this.#endpoints.isReplica(endpointId),
+      findStopping: (ids) => this.#findStopping(ids),
       onChange: (id) => this.#listener?.({ kind: 'changed', id }),
       time,
     });
@@ -114,12 +119,13 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
       const containers = await this.#list({});
       const ids = new Set(containers.map((container) => plainId(container.id)));
       for (const known of this.#owners.keys()) if (!ids.has(known)) this.#owners.delete(known);
+      this.#inspections.keepOnly(ids);
       return containers;
     });
   }
 
   async inspect(id: string): Promise<PodmanContainer | null> {
-    const inspection = await this.options.api.container(plainId(id));
+    const inspection = await this.#inspections.of(plainId(id));
     if (inspection?.Id !== plainId(id)) {
       this.#silentChanges.forget(id);
       return null;
@@ -129,11 +135,9 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     const isAttached = observed.endpoints.length > 0;
     const withNameServer = isAttached ? await this.#networksWithNameServer(inspection) : [];
     const container = containerOf(inspection, { ...observed, pod, withNameServer });
-    const isOnSkein = this.#endpoints.of(container.namespaceOwner ?? id).length > 0;
-    for (const own of [container, ...(pod?.members ?? [])]) {
-      if (isOnSkein) this.#silentChanges.watch(own, this.#endpoints.ids.size);
-      else this.#silentChanges.forget(own.id);
-    }
+    const endpointIds = this.#endpoints.of(container.namespaceOwner ?? id).map((own) => own.id);
+    for (const own of [container, ...(pod?.members ?? [])])
+      this.#silentChanges.watch(own, endpointIds);
     return container;
   }
 
@@ -152,6 +156,7 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     if (!this.isListening) throw new Error('Podman cannot be asked');
     const idle: PodmanContainer[] = [];
     for (const { id } of (await this.list()).filter((listed) => !isAlive(listed))) {
+      this.#inspections.forgetRun(plainId(id));
       const container = await this.inspect(id);
       if (container !== null && !container.isStoppedByUser) idle.push(container);
     }
@@ -197,6 +202,15 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     return { kind, id, project: projectNameOf({ labels: confinement.labels(Actor.Attributes) }) };
   }
 
+  async #findStopping(ids: readonly string[]): Promise<string[]> {
+    // Older releases of Podman compile each value of a filter once for each container.
+    const anyOfThem = ids.map((id) => id.slice(0, shortIdLength)).join('|');
+    const stopping = new Set<string>();
+    for (const { Id: id, State: state } of await this.#summaries({ id: [anyOfThem] }))
+      if (state === 'stopping') stopping.add(id);
+    return ids.filter((id) => stopping.has(plainId(id)));
+  }
+
   async #list(by: Record<string, string[]>): Promise<ListedContainer[]> {
     const containers: ListedContainer[] = [];
     for (const summary of await this.#summaries(by)) {
@@ -219,14 +233,11 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   }
 
   /** The list does not tell it. Only a container without a network of its own can be a guest. */
-  async #ownerOf({
-    Id: id,
-    State: state,
-    Networks,
-  }: ContainerSummary): Promise<string | undefined> {
-    const mayBeGuest = !Networks?.length && (state === 'running' || state === 'paused');
+  async #ownerOf(summary: ContainerSummary): Promise<string | undefined> {
+    const { Id: id, State: state, Networks: networks } = summary;
+    const mayBeGuest = !networks?.length && (state === 'running' || state === 'paused');
     if (mayBeGuest && !this.#owners.has(id)) {
-      const inspection = await this.options.api.container(id);
+      const inspection = await this.#inspections.of(id, summary);
       this.#owners.set(id, inspection ? namespaceOwnerOf(inspection) : undefined);
     }
     return this.#owners.get(id);
@@ -237,9 +248,9 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     if (!isInfra) return undefined;
     const summaries = await this.#summaries({ pod: [podId] });
     const members: PodmanContainer[] = [];
-    for (const { Id: id } of summaries.filter(({ Id }) => Id !== holderId)) {
-      const inspection = await this.options.api.container(id);
-      const facts = { ...this.#observed(id), pod: undefined, withNameServer: [] };
+    for (const summary of summaries.filter(({ Id }) => Id !== holderId)) {
+      const inspection = await this.#inspections.of(summary.Id, summary);
+      const facts = { ...this.#observed(summary.Id), pod: undefined, withNameServer: [] };
       if (inspection !== null) members.push(containerOf(inspection, facts));
     }
     return { name: summaries[0]?.PodName ?? '', members };

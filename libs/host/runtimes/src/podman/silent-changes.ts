@@ -1,50 +1,51 @@
 // Notices the changes of a running container for which Podman sends no event. It has none for the
-// beginning of a stop, so a request waits for that state. And `healthcheck_events = false` turns
-// off those of health checks, so a container is inspected when the event of its check is overdue.
+// beginning of a stop, and in release 5.4 no request can wait for one. So the replicas are listed
+// regularly, since their clients should go to another one. And `healthcheck_events = false` turns
+// off the events of health checks, so a container is inspected when such an event is overdue.
 
-import { elapsed, type Time } from '@skein/basics';
+import type { Time } from '@skein/basics';
 import { isAlive, type Health, type ListedContainer } from '../containers/container';
 import type { PodmanContainer } from './podman-container';
 
 export interface SilentChangesOptions {
-  /** Resolves when the container is stopping. */
-  readonly untilStopping: (id: string, intervalMs: number, signal: AbortSignal) => Promise<void>;
+  readonly isReplica: (endpointId: string) => boolean;
+  /** Returns those of these containers that have got their stop signal. */
+  readonly findStopping: (containerIds: readonly string[]) => Promise<string[]>;
   readonly onChange: (containerId: string) => void;
   readonly time: Time;
 }
 
 interface Watched {
+  readonly isRunning: boolean;
+  /** Those of its network namespace. */
+  readonly endpointIds: readonly string[];
   readonly health: Health | undefined;
   readonly checkIntervalMs: number;
-  /** Present while a request waits for its stop. */
-  waiting: AbortController | undefined;
   cancelTimer?: (() => void) | undefined;
 }
 
-const leastLookMs = 500;
-/** Podman looks less often if it has many containers, to keep its time for that below a few percent. */
-const lookMsPerContainer = 25;
+const leastPauseMs = 1_000;
+/** Podman needs about 3 ms to list a container. So the lists take a tenth of a core at most. */
+const pauseMsPerReplica = 30;
 /** The event of a check comes when the check has ended. */
 const checkDelayMs = 1_000;
-const retryMs = 1_000;
 
 export class SilentChanges {
   readonly #watched = new Map<string, Watched>();
+  /** Present from the moment when a search for stops is planned until it has ended. */
+  #cancelSearch: (() => void) | undefined;
 
   constructor(private readonly options: SilentChangesOptions) {}
 
-  /** Takes each inspection of a container on a Skein network. `count`: how many of those exist. */
-  watch(container: PodmanContainer, count: number): void {
+  /** Takes each inspection of a container, with the endpoints of its network namespace. */
+  watch(container: PodmanContainer, endpointIds: readonly string[]): void {
     const { id, state, health, checkIntervalMs } = container;
-    if (!isAlive(container)) return this.forget(id);
-    const before = this.#watched.get(id);
-    before?.cancelTimer?.();
-    const watched = { health, checkIntervalMs, waiting: before?.waiting };
+    this.forget(id);
+    if (!isAlive(container) || endpointIds.length === 0) return;
+    const watched = { isRunning: state === 'running', endpointIds, health, checkIntervalMs };
     this.#watched.set(id, watched);
     this.#expectCheck(id, watched);
-    if (state !== 'running' || watched.waiting !== undefined) return;
-    watched.waiting = new AbortController();
-    void this.#awaitStop(id, Math.max(leastLookMs, count * lookMsPerContainer), watched.waiting);
+    if (this.#cancelSearch === undefined) this.#searchAfter(leastPauseMs);
   }
 
   /** Takes the event of a check, which Podman sends after each. Returns whether it is a change. */
@@ -56,9 +57,7 @@ export class SilentChanges {
   }
 
   forget(id: string): void {
-    const watched = this.#watched.get(id);
-    watched?.waiting?.abort();
-    watched?.cancelTimer?.();
+    this.#watched.get(id)?.cancelTimer?.();
     this.#watched.delete(id);
   }
 
@@ -74,6 +73,8 @@ export class SilentChanges {
 
   forgetAll(): void {
     for (const id of this.#watched.keys()) this.forget(id);
+    this.#cancelSearch?.();
+    this.#cancelSearch = undefined;
   }
 
   #expectCheck(id: string, watched: Watched): void {
@@ -84,16 +85,22 @@ export class SilentChanges {
     watched.cancelTimer = time.after(overdueMs, () => onChange(id));
   }
 
-  /** The inspection that follows its end begins the next wait, also after an error. */
-  async #awaitStop(id: string, intervalMs: number, waiting: AbortController): Promise<void> {
-    const { untilStopping, onChange, time } = this.options;
-    const { signal } = waiting;
-    await untilStopping(id, intervalMs, signal).catch(async () => {
-      if (!signal.aborted) await elapsed(time, retryMs);
-    });
-    const watched = this.#watched.get(id);
-    if (watched?.waiting !== waiting) return;
-    watched.waiting = undefined;
-    onChange(id);
+  #searchAfter(pauseMs: number): void {
+    const search = (): void => void this.#searchStops();
+    this.#cancelSearch = this.options.time.after(pauseMs, search, pauseMs === leastPauseMs);
+  }
+
+  async #searchStops(): Promise<void> {
+    const { isReplica, findStopping, onChange } = this.options;
+    const search = this.#cancelSearch;
+    const replicas = [...this.#watched].flatMap(([id, { isRunning, endpointIds }]) =>
+      isRunning && endpointIds.some(isReplica) ? id : [],
+    );
+    // The regular comparison reports a Podman that does not answer.
+    const stopping = replicas.length > 0 ? await findStopping(replicas).catch(() => []) : [];
+    if (this.#cancelSearch !== search) return;
+    for (const id of stopping) onChange(id);
+    if (this.#watched.size === 0) this.#cancelSearch = undefined;
+    else this.#searchAfter(Math.max(leastPauseMs, replicas.length * pauseMsPerReplica));
   }
 }
