@@ -169,12 +169,13 @@ export const backendCases: readonly Case[] = [
     }),
   ),
   {
-    title: 'the agent does not list the containers each second at rest',
+    title: 'the agent does not list a container each second that is no replica',
     notFor: onlyPodman('Docker does not log its requests.'),
     run: async (scene) => {
       const { socket } = scene.runtime.api;
-      await scene.serve('resting');
-      await scene.reportedEndpoint('resting');
+      // In the other network, a proxy may take any container for a replica.
+      await scene.serve('resting', '', scene.closed);
+      await scene.reportedEndpoint('resting', scene.closed);
       // The test's own two lists enclose the observation, and prove that the log shows lists.
       const list = (mark: string): Promise<string> =>
         scene.asRoot(`podman --url unix://${socket} ps -f name=${mark}`);

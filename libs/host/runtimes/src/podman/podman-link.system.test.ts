@@ -248,7 +248,7 @@ describe('a refused start', () => {
     run(
       [],
       [
-        { name: 'infra', state: 'exited', pod: 'shop', isInfra: true },
+        { name: 'infra', state: 'exited', pod: 'shop', isInfra: true, isStoppedByUser: true },
         { name: 'web', ...member, policy: 'always', isStoppedByUser: true },
         { name: 'cache', ...member, policy: 'unless-stopped' },
         { name: 'stopped', ...member, policy: 'unless-stopped', isStoppedByUser: true },

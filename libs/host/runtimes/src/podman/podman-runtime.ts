@@ -158,7 +158,7 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     for (const { id } of (await this.list()).filter((listed) => !isAlive(listed))) {
       this.#inspections.forgetRun(plainId(id));
       const container = await this.inspect(id);
-      if (container !== null && !container.isStoppedByUser) idle.push(container);
+      if (container !== null) idle.push(container);
     }
     const failed = withErrors(idle, errors);
     const ids = new Set(failed.map(({ id }) => plainId(id)));
@@ -272,18 +272,17 @@ export function plainId(id: string): string {
 
 /**
  * Returns the containers that Podman would run, and that have an error or depend on one that has.
- * Podman starts a container without a restart policy for another that depends on it, as in a pod.
+ * Podman starts any container for another that depends on it, as in a pod.
  */
-function withErrors(idle: readonly Container[], errors: StartErrors['all']): Container[] {
+function withErrors(idle: readonly PodmanContainer[], errors: StartErrors['all']): Container[] {
+  const meantToRun = idle.filter((own) => own.hasRestartPolicy && !own.isStoppedByUser);
+  const ids = new Set(meantToRun.flatMap(({ id, dependencies }) => [id, ...dependencies]));
   const refused = idle.flatMap((container) => {
     const failedStart = errors.get(plainId(container.id));
-    const isRequired = idle.some(
-      (other) => other.hasRestartPolicy && other.dependencies.includes(container.id),
-    );
-    const hasRestartPolicy = container.hasRestartPolicy || isRequired;
-    return failedStart && hasRestartPolicy ? { ...container, hasRestartPolicy, failedStart } : [];
+    const isWanted = failedStart !== undefined && ids.has(container.id);
+    return isWanted ? { ...container, hasRestartPolicy: true, failedStart } : [];
   });
-  const dependents = idle.flatMap((container): Container | [] => {
+  const dependents = meantToRun.flatMap((container): Container | [] => {
     const awaited = refused.find(({ id }) => container.dependencies.includes(id));
     if (awaited === undefined || errors.has(plainId(container.id))) return [];
     const { error } = awaited.failedStart;

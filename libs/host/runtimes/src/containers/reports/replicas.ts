@@ -5,11 +5,11 @@ import { givenNames } from '@skein/share';
 
 /**
  * Returns the ids of the endpoints that share a name or a service with another. In a network with
- * discovery that may be any endpoint, since a proxy groups the containers by itself.
+ * discovery that may be any endpoint of root, since a proxy groups the containers by itself.
  */
 export function replicaIds({ networks, endpoints, services = [] }: Share): Set<string> {
   const withDiscovery = new Set(networks.flatMap(({ id, discovery }) => (discovery ? id : [])));
-  const listed = endpoints.filter(({ networkId }) => withDiscovery.has(networkId));
+  const listed = endpoints.filter(({ networkId, user }) => !user && withDiscovery.has(networkId));
   const byName = Map.groupBy(endpoints.flatMap(namesOf), ({ name }) => name);
   const groups = [...byName.values(), ...services.map(({ backends }) => backends)];
   const replicas = groups.flatMap((group) => (group.length > 1 ? group : []));
