@@ -6,7 +6,9 @@ import type { Messenger } from '@skein/messaging';
 import type { Meter } from '@skein/telemetry';
 
 export interface HostPart extends Part {
-  /** At a boot, Docker waits for this. So it comes before `start`, for all parts at the same time. */
+  /**
+   * At a boot, Docker waits for this. So it comes before `start`, for all parts at the same time.
+   */
   beforeRuntimesStart?(): Promise<void> | void;
   /** NATS is connected for the first time. The next part is called when this has resolved. */
   natsConnected?(messenger: Messenger): Promise<void> | void;

@@ -1,6 +1,6 @@
 // A part is a feature of a host, such as its probes or the plugin for a container runtime. The
-// agent has one ordered list of parts, and calls the hooks of each part in that order. All hooks are
-// optional.
+// agent has one ordered list of parts, and calls the hooks of each part in that order. All hooks
+// are optional.
 
 import type { Fault, Report } from '@skein/problems';
 import type { AgentEvent } from './mailbox';

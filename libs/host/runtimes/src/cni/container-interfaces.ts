@@ -123,7 +123,8 @@ export class ContainerInterfaces {
   detach(key: InterfaceKey, callId = ''): Promise<void> {
     const { endpoints } = this.options;
     return this.#inOrder(key, async () => {
-      // A host without a share detaches nothing now. The search for leftovers finds the endpoint later.
+      // A host without a share detaches nothing now. The search for leftovers finds the endpoint
+      // later.
       await endpoints.cluster.demandConnected().catch(() => undefined);
       if (!endpoints.cluster.isConnected) return;
       for (const { id, networkId } of await this.endpointsOf(key)) {

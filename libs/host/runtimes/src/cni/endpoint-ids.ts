@@ -17,7 +17,10 @@ export interface InterfaceKey {
 /** How the ids of rootless containers' endpoints begin. The user's id follows. */
 export const userIdStart = `${cniIdStart}u`;
 
-/** Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container with `ofInterface`. */
+/**
+ * Ids of a configuration's endpoints begin with `ofConfig`, those of one interface of one container
+ * with `ofInterface`.
+ */
 export function idPrefixes({ configName, containerId, ifname, uid }: InterfaceKey): {
   readonly ofConfig: string;
   readonly ofInterface: string;

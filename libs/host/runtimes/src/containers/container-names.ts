@@ -1,4 +1,5 @@
-// Derives the names and labels of an endpoint from its container: all names that its runtime's own resolver knows. Pure.
+// Derives the names and labels of an endpoint from its container: all names that its runtime's own
+// resolver knows. Pure.
 
 import { newEndpointNameSchema } from '@skein/contracts';
 import { composeLabel, composeLabelPrefix, isContainerId, isOneOff } from '@skein/share';
@@ -75,7 +76,10 @@ function isMadeByCompose(attachment: ContainerAttachment): boolean {
   return ['container-number', 'oneoff'].some((key) => composeLabel(attachment, key) !== undefined);
 }
 
-/** Without the alias, Compose has not connected the container to this network, and its runtime does not resolve its service there. */
+/**
+ * Without the alias, Compose has not connected the container to this network, and its runtime does
+ * not resolve its service there.
+ */
 function composeServiceOf(attachment: ContainerAttachment): string | undefined {
   const service = composeLabel(attachment, 'service');
   const needsAlias = isMadeByCompose(attachment) && !isOneOff(attachment);

@@ -22,7 +22,9 @@ export type ContainerState =
 /** The facts about a container that the list of its runtime has. */
 export interface ListedContainer {
   readonly id: string;
-  /** The name that its user knows. The container with the namespaces of a pod has the pod's name. */
+  /**
+   * The name that its user knows. The container with the namespaces of a pod has the pod's name.
+   */
   readonly name: string;
   readonly labels: Labels;
   /** Its name, service and labels in the form that Skein's networks take. */

@@ -1,4 +1,5 @@
-// The containers that run once beside a service have its project and its rules, and are no backends.
+// The containers that run once beside a service have its project and its rules, and are no
+// backends.
 
 import { expect, it } from '@jest/globals';
 import { isOneOff, projectOf } from '@skein/share';

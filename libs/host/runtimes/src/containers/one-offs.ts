@@ -32,7 +32,9 @@ export function asOneOff(labels: Labels): Labels {
   return { [hookLabel]: 'pre_start', ...labels, [oneOffLabel]: 'True' };
 }
 
-/** Adds the label to a container of `podman-compose run`, which only its name tells from a replica. */
+/**
+ * Adds the label to a container of `podman-compose run`, which only its name tells from a replica.
+ */
 export function withPodmanComposeRun(name: string, labels: Labels): Labels {
   const [, stem] = /^(.*)[-_]tmp\d+$/.exec(name) ?? [];
   const words = [projectOf({ labels }), composeLabel({ labels }, 'service')];

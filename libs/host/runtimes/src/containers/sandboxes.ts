@@ -32,7 +32,10 @@ export function hasOutsideClients(
   return network?.hostAccess === true || network?.entryHosts !== undefined;
 }
 
-/** The field for a description of the endpoint. Empty if its network does not need it, or its sandbox is gone. */
+/**
+ * The field for a description of the endpoint. Empty if its network does not need it, or its
+ * sandbox is gone.
+ */
 export async function routesField(
   network: ShareNetwork | undefined,
   netns: string | null | undefined,

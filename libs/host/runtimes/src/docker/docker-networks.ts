@@ -1,5 +1,5 @@
-// The networks of a Docker engine, as an adapter. Before each pass it has the placeholders replaced,
-// and binds the late-bound objects.
+// The networks of a Docker engine, as an adapter. Before each pass it has the placeholders
+// replaced, and binds the late-bound objects.
 
 import type { TimeLimit } from '@skein/agent';
 import { swarmDriver, type EnrolledNetwork } from '@skein/contracts';

@@ -396,7 +396,10 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     this.#plugin.plugged(id);
   }
 
-  /** Never fails for the engine: an endpoint that cannot be released now is found later by the search for leftovers. */
+  /**
+   * Never fails for the engine: an endpoint that cannot be released now is found later by the
+   * search for leftovers.
+   */
   async #detach(id: string, network: string): Promise<void> {
     this.#askers.delete(id);
     if (!this.#isConnected) return this.#plugin.postpone(id);

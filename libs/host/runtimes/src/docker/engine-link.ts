@@ -70,7 +70,10 @@ export class EngineLink implements Part {
   readonly #runtime: DockerRuntime;
   readonly #errors: TaskErrors;
   readonly #dataRoots = new DataRoots();
-  /** It is checked once after each start of the agent or the engine. Only an operator disables it later. */
+  /**
+   * It is checked once after each start of the agent or the engine. Only an operator disables it
+   * later.
+   */
   #isSwarmPluginChecked = false;
   /** The engine has answered since its stream of events last ended. */
   #isEngineUp = false;

@@ -9,7 +9,9 @@ import { holdOf, isInternal, type DockerContainer } from './docker-container';
 import type { Inspection } from './engine-api';
 import { localNames, type Hold, type PluginState } from './plugin-core';
 
-/** Returns those of the container's holds that change. `siblings`: the containers of its project. */
+/**
+ * Returns those of the container's holds that change. `siblings`: the containers of its project.
+ */
 export function holdsWithSettings(
   { inspection, nameServers, ports }: DockerContainer,
   siblings: readonly ListedContainer[],

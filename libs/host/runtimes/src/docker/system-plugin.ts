@@ -38,7 +38,8 @@ const proxyLimitMs = 5_000;
 export function systemDockerPlugin(options: SystemPluginOptions): SystemPlugin {
   const { hostId, bootId, endpoints, enrolment, names, bridge, onDataRoot, logger } = options;
   const { pluginSocket: engineSocket, dockerSocket, stateDir } = options;
-  // In another folder than `engineSocket`, because the engine treats every socket there as a plugin.
+  // In another folder than `engineSocket`, because the engine treats every socket there as a
+  // plugin.
   const agentSocket = join(stateDir, 'plugin.sock');
   const proxy = new ProxyKeeper({ engineSocket, agentSocket, logger });
   const ports = systemPorts({ pluginSocket: agentSocket, dockerSocket, stateDir }, logger);

@@ -171,8 +171,8 @@ export class PodmanApi {
 
   /**
    * Returns the labels of a container while Podman waits for the plugin. Podman has locked the
-   * container then, and neither inspects nor lists it. But each event of a container has its labels.
-   * Returns undefined if Podman does not know the container, as one of another runtime.
+   * container then, and neither inspects nor lists it. But each event of a container has its
+   * labels. Returns undefined if Podman does not know the container, as one of another runtime.
    */
   async labelsOfStarting(id: string): Promise<Labels | undefined> {
     const signal = AbortSignal.timeout(earlyLabelsMs);

@@ -23,7 +23,9 @@ const skippedLooks = 7;
 
 export class PodmanNetworks implements RuntimeNetworks {
   readonly runtime = 'podman';
-  /** Compose's `up` may follow its `down` at once. A missed removal would keep the former options. */
+  /**
+   * Compose's `up` may follow its `down` at once. A missed removal would keep the former options.
+   */
   #watcher: FSWatcher | undefined;
   #cancelLooks: (() => void) | undefined;
 

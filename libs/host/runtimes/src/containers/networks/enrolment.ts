@@ -48,7 +48,9 @@ export class Enrolment implements Part {
     return this.options.cluster.share().networks.find(fits) ?? this.networks?.find(fits);
   }
 
-  /** Fetches the list. Concurrent calls share a request. Rejects if the registry does not answer. */
+  /**
+   * Fetches the list. Concurrent calls share a request. Rejects if the registry does not answer.
+   */
   refresh(): Promise<void> {
     return (this.#asking ??= this.#ask().finally(() => (this.#asking = undefined)));
   }

@@ -5,8 +5,8 @@ import { maxListingBytes, namedVariables, type Listing, type Listings } from '@s
 import type { Container } from '../container';
 
 /**
- * The field for a description of the endpoint. `engineName` is the runtime's name for the network. Empty if the network is not known yet,
- * or has no discovery and nothing must be removed.
+ * The field for a description of the endpoint. `engineName` is the runtime's name for the network.
+ * Empty if the network is not known yet, or has no discovery and nothing must be removed.
  */
 export function listingsField(
   network: ShareNetwork | undefined,

@@ -4,7 +4,9 @@ import type { Readiness } from '@skein/contracts';
 import { isAlive, type Container } from '../container';
 import { skeinLabels } from '../container-labels';
 
-/** With the value `ignore`, for containers that become healthy only when they have found each other. */
+/**
+ * With the value `ignore`, for containers that become healthy only when they have found each other.
+ */
 const healthLabel = 'skein.health';
 
 /** A pod can serve if all its running containers can. */

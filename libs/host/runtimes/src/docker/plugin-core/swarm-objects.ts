@@ -8,7 +8,10 @@ import { isKept, objectOf, type EngineNetwork, type SwarmObject } from './networ
 import type { NetworkObject } from './object-body';
 
 export interface ObjectChange {
-  /** Id of an object to remove first. If it has containers, this fails, and the whole change is skipped. */
+  /**
+   * Id of an object to remove first. If it has containers, this fails, and the whole change is
+   * skipped.
+   */
   readonly remove?: string;
   readonly create?: NetworkObject | SwarmObject;
   readonly reason: string;
