@@ -3,6 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { eventually } from '@skein/waiting';
+import { soon } from '../booted-hosts';
 import { healthCheck, serving, type Case, type Scene } from './scene';
 
 /** Long enough that no slow machine sees the end of the stop. */
@@ -146,6 +147,20 @@ export const backendCases: readonly Case[] = [
     },
   },
   {
+    title: 'a pod is no backend while none of its members runs',
+    notFor: withPods,
+    run: async (scene) => {
+      const pair = new Pair(scene, 'emptied');
+      await pair.startWithPod();
+      await pair.until('live');
+      const members = await scene.cli(`ps -q -f pod=${pair.tested} -f ancestor=busybox | xargs`);
+      await scene.cli(`stop -t 0 ${members}`);
+      await pair.until('unhealthy');
+      await scene.cli(`start ${members}`);
+      await pair.until('live');
+    },
+  },
+  {
     title: 'changes while the agent is stopped are reported after its start',
     run: (scene) =>
       followChanges(scene, 'away', {
@@ -168,6 +183,26 @@ export const backendCases: readonly Case[] = [
       },
     }),
   ),
+  {
+    title: "health is reported after Podman's system reset",
+    notFor: onlyPodman('Docker has no such command.'),
+    run: async (scene) => {
+      // The agent keeps Podman's service running for this container.
+      await scene.serve('forgotten');
+      await scene.reportedEndpoint('forgotten');
+      const networks = [scene.open, scene.closed];
+      await scene.cli(
+        'save -o ~/busybox.tar busybox',
+        'system reset -f',
+        'load -i ~/busybox.tar',
+        ...networks.map((network) => `network create --ignore -d skein ${network}`),
+      );
+      const pair = new Pair(scene, 'reset');
+      await pair.start(healthCheck);
+      await scene.setHealth(pair.tested, 'unhealthy');
+      await soon(() => pair.until('unhealthy'));
+    },
+  },
   {
     title: 'the agent does not list a container each second that is no replica',
     notFor: onlyPodman('Docker does not log its requests.'),

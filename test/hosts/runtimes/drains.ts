@@ -1,7 +1,8 @@
-// The starts that a drain has refused: which of them the agent repeats.
+// The starts that a drain or a stopped agent has refused: which of them the agent repeats.
 
 import { expect } from '@jest/globals';
 import { eventually } from '@skein/waiting';
+import { soon } from '../booted-hosts';
 import { serving, type Case, type Scene } from './scene';
 
 /** Returns a function that ends the drain. */
@@ -28,6 +29,21 @@ async function untilNamed(scene: Scene, code: string, containers: string[]): Pro
 }
 
 export const drainCases: readonly Case[] = [
+  {
+    title: 'a stopped agent keeps no start waiting, and later repeats those of restart policies',
+    run: async (scene) => {
+      for (const name of ['survivor', 'retired']) await scene.serve(name, '--restart always');
+      await scene.reportedEndpoint('survivor');
+      await scene.stopAgent();
+      await scene.cli('stop -t 0 retired');
+      await scene.asRoot(`kill -KILL ${await scene.inspect('survivor', '{{.State.Pid}}')}`);
+      await scene.untilInspected('survivor', '{{.State.Status}}', 'exited');
+      await expect(scene.serve('newcomer')).rejects.toThrow(/agent is (stopped|not running)/);
+      await scene.startAgent();
+      await soon(() => scene.untilPages('survivor', ['survivor']));
+      expect(await scene.inspect('retired', '{{.State.Status}}')).toBe('exited');
+    },
+  },
   {
     title: 'a container that a drain has refused is named, and starts when the drain ends',
     run: async (scene) => {

@@ -109,6 +109,21 @@ export const nameCases: readonly Case[] = [
     },
   },
   {
+    title: 'a container can be removed together with a sidecar that has just started',
+    notFor: { docker: 'Docker has no --depend.' },
+    run: async (scene) => {
+      await scene.serve('witness');
+      const round = [
+        `podman run -d --name owner --network ${scene.open} busybox sleep 1d`,
+        'podman run -d --name guest --network container:owner busybox sleep 1d',
+        // Only a deadlock lasts this long.
+        'timeout -s KILL 60 podman rm -f -t 1 --depend owner',
+      ];
+      await scene.shell(`for round in 1 2 3 4 5; do ${round.join('; ')}; done`);
+      expect(await scene.cli("ps -a --format '{{.Names}}'")).toBe('witness');
+    },
+  },
+  {
     title: 'proxies on other hosts see a container while it can serve',
     notFor: { rootless: "A user's labels could claim any site." },
     run: async (scene) => {

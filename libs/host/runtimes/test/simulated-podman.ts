@@ -81,10 +81,14 @@ export class SimulatedPodman {
   }
 
   #list(query: URLSearchParams): object[] {
-    const { id, pod } = JSON.parse(query.get('filters') ?? '{}') as Record<string, string[]>;
+    const { id, pod, network } = JSON.parse(query.get('filters') ?? '{}') as Record<
+      string,
+      string[]
+    >;
     return this.containers
       .filter(({ name }) => id?.some((pattern) => new RegExp(pattern).test(idOf(name))) ?? true)
       .filter((own) => pod?.includes(own.pod ?? '') ?? true)
+      .filter(({ owner = '' }) => network?.includes(`container:${idOf(owner)}`) ?? true)
       .map((own) => ({
         Id: idOf(own.name),
         Names: [own.name],

@@ -24,6 +24,11 @@ const summarySchema = z.object({
   /** The result of its health check. */
   Status: z.string().default(''),
   Pid: z.int().default(0),
+  /** In seconds. */
+  StartedAt: z.number().default(0),
+  Image: z.string().default(''),
+  /** The protocols of each port. Older releases of Podman lack it. */
+  ExposedPorts: z.record(z.string(), z.array(z.string())).nullish(),
   Labels: labelsSchema,
   Networks: z.array(z.string()).nullish(),
   /** It holds the namespaces of its pod. */
@@ -52,6 +57,7 @@ const inspectionSchema = z.object({
     Status: z.string(),
     Pid: z.int().default(0),
     StartedAt: z.string().default(''),
+    ExitCode: z.int().default(0),
     StoppedByUser: z.boolean().default(false),
     Health: z.object({ Status: z.string() }).nullish(),
   }),

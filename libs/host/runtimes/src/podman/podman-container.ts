@@ -8,6 +8,9 @@ import type { ContainerSummary, Inspection } from './podman-api';
 
 export interface PodmanContainer extends Container {
   readonly isStoppedByUser: boolean;
+  /** Whether it has ended, and its restart policy asks for another start. */
+  readonly isDueForRestart: boolean;
+  readonly pod?: { readonly holderName: string; readonly members: readonly PodmanContainer[] };
   /** 0 if Podman runs no health check by itself. */
   readonly checkIntervalMs: number;
 }
@@ -35,7 +38,7 @@ export interface Observed {
 }
 
 export interface InspectedFacts extends Observed {
-  readonly pod: { readonly name: string; readonly members: readonly Container[] } | undefined;
+  readonly pod: { readonly name: string; readonly members: readonly PodmanContainer[] } | undefined;
   /** Its networks in which Podman serves the names. */
   readonly withNameServer: readonly string[];
 }
@@ -74,6 +77,40 @@ export function listedContainerOf(
   };
 }
 
+/** Returns a container with the facts that the list has, and with empty values for the others. */
+export function uninspectedOf(
+  summary: ContainerSummary,
+  ownerId: string | undefined,
+  observed: Observed,
+): PodmanContainer {
+  return {
+    ...listedContainerOf(summary, ownerId, observed),
+    runtime: 'podman',
+    user: observed.confinement.user,
+    image: summary.Image,
+    createdAtMs: 0,
+    // The end of that second, so that a guest does not seem to have started before its owner.
+    startedAtMs: summary.StartedAt > 0 ? summary.StartedAt * 1_000 + 999 : 0,
+    health: healthOf(summary.Status),
+    checkIntervalMs: 0,
+    hasRestartPolicy: false,
+    isStoppedByUser: false,
+    isDueForRestart: false,
+    failedStart: undefined,
+    pid: summary.Pid,
+    netns: undefined,
+    hostname: undefined,
+    env: [],
+    mounts: [],
+    ports: [],
+    exposedPorts: Object.entries(summary.ExposedPorts ?? {}).flatMap(([port, protocols]) =>
+      protocols.map((protocol) => `${port}/${protocol}`),
+    ),
+    nameServers: [],
+    dependencies: [],
+  };
+}
+
 export function containerOf(inspection: Inspection, facts: InspectedFacts): PodmanContainer {
   const { confinement, endpoints, pod } = facts;
   const { State: state, Config: config, HostConfig: hostConfig } = inspection;
@@ -101,6 +138,7 @@ export function containerOf(inspection: Inspection, facts: InspectedFacts): Podm
     hasRestartPolicy: isRestartPolicy(hostConfig.RestartPolicy?.Name),
     // A shutdown also marks the containers with `always` as stopped by a user.
     isStoppedByUser: state.StoppedByUser && hostConfig.RestartPolicy?.Name !== 'always',
+    isDueForRestart: isDueForRestart(inspection),
     failedStart: undefined,
     pid: state.Pid,
     netns: endpoints[0]?.calledNetns,
@@ -116,7 +154,13 @@ export function containerOf(inspection: Inspection, facts: InspectedFacts): Podm
   };
 }
 
-export function namespaceOwnerOf({ HostConfig }: Inspection): string | undefined {
+function isDueForRestart({ State: state, HostConfig }: Inspection): boolean {
+  const policy = HostConfig.RestartPolicy?.Name;
+  if (stateOf(state.Status) !== 'stopped' || state.StoppedByUser) return false;
+  return policy === 'on-failure' ? state.ExitCode !== 0 : isRestartPolicy(policy);
+}
+
+function namespaceOwnerOf({ HostConfig }: Inspection): string | undefined {
   return /^container:(.+)/.exec(HostConfig.NetworkMode)?.[1];
 }
 

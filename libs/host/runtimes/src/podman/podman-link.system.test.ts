@@ -66,6 +66,8 @@ const lastOf = (name: string): Description | undefined =>
   host.described.findLast(({ endpointId }) => endpointId === endpointIdOf(name));
 const reported = (name: string, fields: object): Promise<unknown> =>
   eventually(() => expect(lastOf(name)).toMatchObject({ ...fields }));
+const inspectionsOf = (name: string): number =>
+  podman.requests.filter((line) => line === `GET containers/${idOf(name)}/json`).length;
 const lists = (): number => podman.requests.filter((line) => line === 'GET containers/json').length;
 
 beforeEach(async () => {
@@ -133,24 +135,37 @@ describe('reports', () => {
     await reported(attached, { readiness: 'stopping' });
   });
 
-  it('inspect a guest only after a start, since Podman can deadlock at its removal', async () => {
-    const member = { name: 'member', pod: 'shop', owner: 'infra', pid: 7, health: 'starting' };
-    const inspections = (): number =>
-      podman.requests.filter((line) => line === `GET containers/${idOf('member')}/json`).length;
+  it("inspect a pod's member only once, since Podman can deadlock at its removal", async () => {
+    const member = { name: 'member', pod: 'shop', owner: 'infra', health: 'starting' };
     run(['infra'], [{ name: 'infra', pod: 'shop', isInfra: true }, member]);
     await reported('infra', { readiness: 'starting' });
     await eventually(() => expect(podman.isFollowed).toBe(true));
     for (const [facts, action, readiness] of [
-      [{ health: 'unhealthy' }, 'health_status', 'unhealthy'],
-      [{ state: 'exited', pid: 0 }, 'died', 'ready'],
+      [{ health: 'healthy' }, 'health_status', 'ready'],
+      [{ state: 'exited' }, 'died', 'unhealthy'],
+      [{ state: 'running', health: 'starting' }, 'start', 'starting'],
     ] as const) {
       podman.change('member', facts, action);
       await reported('infra', { readiness });
     }
-    expect(inspections()).toBe(1);
-    podman.change('member', { state: 'running', pid: 8, health: 'starting' }, 'start');
-    await reported('infra', { readiness: 'starting' });
-    expect(inspections()).toBe(2);
+    expect(inspectionsOf('member')).toBe(1);
+  });
+
+  it('name the owner that each sidecar has left, and inspect no sidecar', async () => {
+    const owners = Array.from({ length: 50 }, (_, at) => `owner${at}`);
+    const sidecars = ['owner3', 'owner49', 'unattached'].map((owner) => ({
+      name: `of-${owner}`,
+      owner,
+    }));
+    run(owners, [...[...owners, 'unattached'].map((name) => ({ name })), ...sidecars]);
+    await eventually(() => expect(podman.isFollowed).toBe(true));
+    podman.change('of-unattached', {}, 'start');
+    const left = ['owner3', 'owner49'].map((owner) => ({
+      code: 'sidecar_left',
+      detail: expect.stringMatching(`of-${owner} on h1.* ${owner}\\b`),
+    }));
+    await eventually(() => expect(link.problems()).toMatchObject(left));
+    expect(sidecars.map(({ name }) => inspectionsOf(name))).toEqual([0, 0, 0]);
   });
 
   it('have the result of a health check whose event is turned off', async () => {

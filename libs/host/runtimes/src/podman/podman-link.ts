@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Report } from '@skein/problems';
 import type { NameFeed } from '@skein/resolver';
 import type { AskableRuntime, InterfaceSpec } from '../cni/container-interfaces';
-import type { Labels } from '../containers/container';
+import { skeinAttachments, type Labels } from '../containers/container';
 import type { BusyRuntime } from '../containers/leftovers/leftover-search';
 import { RuntimeSync } from '../containers/runtime-sync';
 import type { RuntimeAnswers } from '../containers/runtimes';
@@ -60,6 +60,7 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
     });
     this.#sync = new RuntimeSync({
       runtime: this.#runtime,
+      survey: () => this.#runtime.survey(),
       describe: describe ?? endpoints.side.describe,
       noteFile: (name) => noteFile(stateDir, fileName(name), logger),
       sandboxes: systemSandboxes,
@@ -104,6 +105,19 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
   /** Resolves when no start is under way, since Podman lists its containers only then. */
   async untilIdle(): Promise<void> {
     if (this.options.rootless?.user.isPresent() !== false) await this.#runtime.list();
+  }
+
+  /**
+   * Takes an endpoint whose container has ended without a call. If Podman should have started that
+   * container again, no agent has heard that call either. Returns the container's id in that case.
+   */
+  async unheardRestartOf(endpointId: string): Promise<string | undefined> {
+    if (!this.isListening) return undefined;
+    const listed = (await this.#runtime.list()).find((container) =>
+      skeinAttachments(container).some(({ endpoint }) => endpoint.id === endpointId),
+    );
+    const container = listed && (await this.#runtime.inspect(listed.id));
+    return container?.isDueForRestart ? container.id : undefined;
   }
 
   async labelsOf(containerId: string): Promise<Labels | undefined> {

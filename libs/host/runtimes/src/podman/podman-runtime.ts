@@ -4,15 +4,13 @@ import type { HostEndpoints } from '@skein/agent';
 import { elapsed } from '@skein/basics';
 import type { NameFeed } from '@skein/resolver';
 import { projectNameOf } from '@skein/share';
-import { isAlive, skeinAttachments } from '../containers/container';
+import { skeinAttachments } from '../containers/container';
 import type { Container, ListedContainer } from '../containers/container';
 import type { ContainerEvent, KeptUse, Runtime } from '../containers/runtime';
 import type { Needs } from '../needs';
-import { Inspections } from './inspections';
-import { PodmanRefusal, type ContainerSummary, type Inspection } from './podman-api';
-import type { PodmanApi, PodmanEvent } from './podman-api';
-import { containerOf, listedContainerOf, namespaceOwnerOf, networksOf } from './podman-container';
-import type { Confinement, Observed, PodmanContainer } from './podman-container';
+import { ContainerReader } from './container-reader';
+import { PodmanRefusal, type PodmanApi, type PodmanEvent } from './podman-api';
+import type { Confinement, PodmanContainer } from './podman-container';
 import { PodmanEndpoints } from './podman-endpoints';
 import { SilentChanges } from './silent-changes';
 import type { StartErrors } from './start-errors';
@@ -50,21 +48,23 @@ const kindsOfActions: ReadonlyMap<string, ContainerEvent['kind']> = new Map([
 ]);
 /** Each attempt to follow the events compares all containers, which takes a tenth of this. */
 const pauseMsPerContainer = 100;
-const shortIdLength = 12;
+/** Podman's service ends within this time if nobody calls it, and the next call starts another. */
+const serviceEndsWithinMs = 30_000;
 
 export class PodmanRuntime implements Runtime<PodmanContainer> {
   readonly mayHangOnPaused = false;
   readonly #endpoints: PodmanEndpoints;
-  readonly #inspections: Inspections;
+  readonly #reader: ContainerReader;
   readonly #silentChanges: SilentChanges;
-  /** By Podman's id: the container whose network namespace one uses. That never changes. */
-  readonly #owners = new Map<string, string | undefined>();
+  #leftAloneUntilMs = -Infinity;
   #listener: ((event: ContainerEvent) => void) | undefined;
 
   constructor(private readonly options: PodmanRuntimeOptions) {
-    const { hostId, api, endpoints, user, time } = options;
+    const { hostId, api, endpoints, confinement, user, time } = options;
     this.#endpoints = new PodmanEndpoints(hostId, user?.uid, endpoints.side);
-    this.#inspections = new Inspections(api, user?.maxContainers ?? Infinity);
+    const maxContainers = user?.maxContainers ?? Infinity;
+    const ofReader = { api, endpoints: this.#endpoints, confinement, maxContainers };
+    this.#reader = new ContainerReader(ofReader);
     this.#silentChanges = new SilentChanges({
       isReplica: (endpointId) => this.#endpoints.isReplica(endpointId),
       findStopping: (ids) => this.#findStopping(ids),
@@ -75,8 +75,8 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
 
   /** A call starts Podman's service, which then takes memory. */
   isNeeded(): boolean {
-    const { endpoints, startErrors } = this.options;
-    if (!this.isListening) return false;
+    const { endpoints, startErrors, time } = this.options;
+    if (!this.isListening || time.monotonicMs() < this.#leftAloneUntilMs) return false;
     const hasKept = (): boolean => endpoints.stopped.some((use) => this.keeps(use));
     return startErrors.all.size > 0 || this.#endpoints.ids.size > 0 || hasKept();
   }
@@ -114,29 +114,32 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   }
 
   list(id?: string): Promise<ListedContainer[]> {
-    if (id !== undefined) return this.#list({ id: [plainId(id)] });
-    return this.#silentChanges.prunedBy(async () => {
-      const containers = await this.#list({});
-      const ids = new Set(containers.map((container) => plainId(container.id)));
-      for (const known of this.#owners.keys()) if (!ids.has(known)) this.#owners.delete(known);
-      this.#inspections.keepOnly(ids);
-      return containers;
-    });
+    if (id !== undefined) return this.#reader.list(plainId(id));
+    return this.#silentChanges.prunedBy(() => this.#reader.list());
+  }
+
+  /**
+   * Returns all containers for a comparison. After a user's `podman system reset`, a service that
+   * was running still reads the deleted database. It ends only if nobody calls it.
+   */
+  async survey(): Promise<ListedContainer[]> {
+    const { user, time } = this.options;
+    const before = this.#endpoints.ids;
+    const containers = await this.list();
+    const hasAttached = !before.isDisjointFrom(this.#endpoints.ids);
+    const knowsNone = containers.every((listed) => skeinAttachments(listed).length === 0);
+    if (user !== undefined && hasAttached && knowsNone && this.isNeeded())
+      this.#leftAloneUntilMs = time.monotonicMs() + serviceEndsWithinMs;
+    return containers;
   }
 
   async inspect(id: string): Promise<PodmanContainer | null> {
-    const inspection = await this.#inspections.of(plainId(id));
-    if (inspection?.Id !== plainId(id)) {
-      this.#silentChanges.forget(id);
-      return null;
-    }
-    const pod = await this.#podOf(inspection);
-    const observed = this.#observed(inspection.Id);
-    const isAttached = observed.endpoints.length > 0;
-    const withNameServer = isAttached ? await this.#networksWithNameServer(inspection) : [];
-    const container = containerOf(inspection, { ...observed, pod, withNameServer });
-    const endpointIds = this.#endpoints.of(container.namespaceOwner ?? id).map((own) => own.id);
-    for (const own of [container, ...(pod?.members ?? [])])
+    const container = await this.#reader.inspect(plainId(id));
+    if (container === null) this.#silentChanges.forget(id);
+    // The members of a pod are watched together with it.
+    if (container === null || container.namespaceOwner !== undefined) return container;
+    const endpointIds = this.#endpoints.of(id).map((own) => own.id);
+    for (const own of [container, ...(container.pod?.members ?? [])])
       this.#silentChanges.watch(own, endpointIds);
     return container;
   }
@@ -154,13 +157,7 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
     const errors = new Map(startErrors.all);
     if (errors.size === 0) return [];
     if (!this.isListening) throw new Error('Podman cannot be asked');
-    const idle: PodmanContainer[] = [];
-    for (const { id } of (await this.list()).filter((listed) => !isAlive(listed))) {
-      this.#inspections.forgetRun(plainId(id));
-      const container = await this.inspect(id);
-      if (container !== null) idle.push(container);
-    }
-    const failed = withErrors(idle, errors);
+    const failed = withErrors(await this.#reader.idle(), errors);
     const ids = new Set(failed.map(({ id }) => plainId(id)));
     for (const [id, error] of errors)
       if (!ids.has(id) && startErrors.all.get(id) === error) startErrors.forget(id);
@@ -203,65 +200,8 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   }
 
   async #findStopping(ids: readonly string[]): Promise<string[]> {
-    // Older releases of Podman compile each value of a filter once for each container.
-    const anyOfThem = ids.map((id) => id.slice(0, shortIdLength)).join('|');
-    const stopping = new Set<string>();
-    for (const { Id: id, State: state } of await this.#summaries({ id: [anyOfThem] }))
-      if (state === 'stopping') stopping.add(id);
+    const stopping = await this.#reader.stoppingAmong(ids.map(plainId));
     return ids.filter((id) => stopping.has(plainId(id)));
-  }
-
-  async #list(by: Record<string, string[]>): Promise<ListedContainer[]> {
-    const containers: ListedContainer[] = [];
-    for (const summary of await this.#summaries(by)) {
-      const ownerId = await this.#ownerOf(summary);
-      containers.push(listedContainerOf(summary, ownerId, this.#observed(summary.Id)));
-    }
-    return containers;
-  }
-
-  async #summaries(by: Record<string, string[]>): Promise<ContainerSummary[]> {
-    const { api, user } = this.options;
-    const summaries = await api.containers(by);
-    if (user === undefined || summaries.length <= user.maxContainers) return summaries;
-    throw new Error(`the user ${user.uid} has more than ${user.maxContainers} containers`);
-  }
-
-  #observed(id: string): Observed {
-    const { confinement } = this.options;
-    return { confinement, endpoints: this.#endpoints.of(confinement.name(id)) };
-  }
-
-  /** The list does not tell it. Only a container without a network of its own can be a guest. */
-  async #ownerOf(summary: ContainerSummary): Promise<string | undefined> {
-    const { Id: id, State: state, Networks: networks } = summary;
-    const mayBeGuest = !networks?.length && (state === 'running' || state === 'paused');
-    if (mayBeGuest && !this.#owners.has(id)) {
-      const inspection = await this.#inspections.of(id, summary);
-      this.#owners.set(id, inspection ? namespaceOwnerOf(inspection) : undefined);
-    }
-    return this.#owners.get(id);
-  }
-
-  /** Returns undefined unless the container holds the namespaces of a pod. */
-  async #podOf({ Id: holderId, IsInfra: isInfra, Pod: podId }: Inspection) {
-    if (!isInfra) return undefined;
-    const summaries = await this.#summaries({ pod: [podId] });
-    const members: PodmanContainer[] = [];
-    for (const summary of summaries.filter(({ Id }) => Id !== holderId)) {
-      const inspection = await this.#inspections.of(summary.Id, summary);
-      const facts = { ...this.#observed(summary.Id), pod: undefined, withNameServer: [] };
-      if (inspection !== null) members.push(containerOf(inspection, facts));
-    }
-    return { name: summaries[0]?.PodName ?? '', members };
-  }
-
-  async #networksWithNameServer(inspection: Inspection): Promise<string[]> {
-    const networks = networksOf(inspection).map(([name]) => name);
-    const found: string[] = [];
-    for (const name of networks.length < 2 ? [] : networks)
-      if (await this.options.api.hasNameServer(name)) found.push(name);
-    return found;
   }
 }
 

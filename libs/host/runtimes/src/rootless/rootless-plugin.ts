@@ -179,8 +179,16 @@ export class RootlessPlugin implements Part, RuntimeAnswers {
         id: endpoint.id,
         graceMs: emptyForMs,
         runtime: this.#users.get(uidOf(endpoint.id))?.podman,
-        release: () => this.#detach(endpoint, 'has ended'),
+        release: () => this.#releaseEnded(endpoint),
       }));
+  }
+
+  /** Root's calls wait in a folder while the agent is away, but those of a user leave no trace. */
+  async #releaseEnded(endpoint: ShareEndpoint): Promise<void> {
+    const podman = this.#users.get(uidOf(endpoint.id))?.podman;
+    const containerId = await podman?.unheardRestartOf(endpoint.id);
+    await this.#detach(endpoint, 'has ended');
+    if (containerId) podman?.refused(containerId, 'unavailable: The Skein agent has not answered');
   }
 
   #detach({ id, networkId }: ShareEndpoint, reason: string): Promise<void> {

@@ -9,11 +9,15 @@ import { skeinLabels } from '../container-labels';
  */
 const healthLabel = 'skein.health';
 
-/** A pod can serve if all its running containers can. */
+/** A pod can serve if it has a running member, and all its running containers can serve. */
 export function readinessOf(container: Container): Readiness {
   if (!isAlive(container)) return container.state === 'created' ? 'starting' : 'stopped';
-  const running = [container, ...(container.pod?.members ?? [])].filter(isAlive);
-  return running.map(ownReadiness).find((readiness) => readiness !== 'ready') ?? 'ready';
+  const { members = [] } = container.pod ?? {};
+  const running = [container, ...members].filter(isAlive);
+  const unready = running.map(ownReadiness).find((readiness) => readiness !== 'ready');
+  if (unready !== undefined) return unready;
+  if (container.pod === undefined || members.some(isAlive)) return 'ready';
+  return members.some(({ state }) => state === 'stopped') ? 'unhealthy' : 'starting';
 }
 
 function ownReadiness({ state, health, labels }: Container): Readiness {
