@@ -30,7 +30,7 @@ async function untilNamed(scene: Scene, code: string, containers: string[]): Pro
 
 export const drainCases: readonly Case[] = [
   {
-    title: 'a stopped agent keeps no start waiting, and later repeats those of restart policies',
+    title: 'a restart that a stopped agent has missed is repeated, and a stop is not undone',
     run: async (scene) => {
       for (const name of ['survivor', 'retired']) await scene.serve(name, '--restart always');
       await scene.reportedEndpoint('survivor');
@@ -38,10 +38,17 @@ export const drainCases: readonly Case[] = [
       await scene.cli('stop -t 0 retired');
       await scene.asRoot(`kill -KILL ${await scene.inspect('survivor', '{{.State.Pid}}')}`);
       await scene.untilInspected('survivor', '{{.State.Status}}', 'exited');
-      await expect(scene.serve('newcomer')).rejects.toThrow(/agent is (stopped|not running)/);
       await scene.startAgent();
       await soon(() => scene.untilPages('survivor', ['survivor']));
       expect(await scene.inspect('retired', '{{.State.Status}}')).toBe('exited');
+    },
+  },
+  {
+    title: 'a start is refused without a wait while the agent is stopped',
+    notFor: { rootless: "A user's plugin cannot ask systemd, so it waits for the agent." },
+    run: async (scene) => {
+      await scene.stopAgent();
+      await expect(scene.serve('newcomer')).rejects.toThrow(/agent is (stopped|not running)/);
     },
   },
   {

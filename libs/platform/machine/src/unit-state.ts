@@ -20,8 +20,3 @@ export async function unitState(unit: string): Promise<UnitState> {
     new RegExp(`^${name}=(.*)`, 'm').exec(stdout)?.[1] ?? '';
   return Object.fromEntries(properties.map((name) => [name, valueOf(name)])) as UnitState;
 }
-
-/** Whether the unit has stopped or failed, and systemd has no job that would start it. */
-export function isUnitStopped({ LoadState, ActiveState, Job }: UnitState): boolean {
-  return LoadState !== 'not-found' && ['inactive', 'failed'].includes(ActiveState) && Job === '';
-}

@@ -2,7 +2,7 @@
 // its own bridge, until its plugins have answered. So calls wait only for an agent that is coming.
 
 import { atMost, type Time } from '@skein/basics';
-import { isUnitStopped, requestOverSocket, type UnitState } from '@skein/machine';
+import { requestOverSocket, type UnitState } from '@skein/machine';
 import { callsRefused } from './docker-ports';
 
 export interface AgentPresenceOptions {
@@ -66,7 +66,7 @@ export class AgentPresence {
     if (await this.#answersProbe()) return false;
     const unit = await unitState();
     if (this.#hasAnswered) return false;
-    if (unit !== undefined && isUnitStopped(unit)) {
+    if (unit !== undefined && isStopped(unit)) {
       this.#silence = undefined;
       return true;
     }
@@ -103,4 +103,8 @@ export class AgentPresence {
       () => false,
     );
   }
+}
+
+function isStopped({ LoadState, ActiveState, Job }: UnitState): boolean {
+  return LoadState !== 'not-found' && ['inactive', 'failed'].includes(ActiveState) && Job === '';
 }

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isUnitStopped, readText, stdout, unitState } from '@skein/machine';
+import { readText, stdout } from '@skein/machine';
 import type { RootlessAnswer, RootlessCall } from './protocol';
 
 /**
@@ -14,12 +14,6 @@ import type { RootlessAnswer, RootlessCall } from './protocol';
  */
 const waitSeconds = { create: 10, setup: 60, teardown: 3 };
 const pauseMs = 200;
-const agentStopped = "The Skein agent is stopped: root can run 'systemctl start skein-agent'";
-
-/** The user's Podman serves no other container during the call, so it must not wait in vain. */
-function isAgentStopped(): Promise<boolean> {
-  return unitState('skein-agent.service').then(isUnitStopped, () => false);
-}
 
 async function ask(path: string, command: RootlessCall['command']): Promise<RootlessAnswer> {
   const signal = AbortSignal.timeout(waitSeconds[command] * 1_000);
@@ -35,7 +29,6 @@ async function ask(path: string, command: RootlessCall['command']): Promise<Root
     if (answer.endsWith('\n')) return JSON.parse(answer) as RootlessAnswer;
     isRepeated ||=
       socket.bytesWritten > 0 && socket.errored?.message.startsWith('connect') !== true;
-    if (await isAgentStopped()) return { exitCode: 1, body: { error: agentStopped } };
   }
   const error = `The Skein agent has not answered within ${waitSeconds[command]} seconds`;
   return { exitCode: 1, body: { error } };
