@@ -11,7 +11,10 @@ export function replicaIds({ networks, endpoints, services = [] }: Share): Set<s
   const withDiscovery = new Set(networks.flatMap(({ id, discovery }) => (discovery ? id : [])));
   const listed = endpoints.filter(({ networkId, user }) => !user && withDiscovery.has(networkId));
   const byName = Map.groupBy(endpoints.flatMap(namesOf), ({ name }) => name);
-  const groups = [...byName.values(), ...services.map(({ backends }) => backends)];
+  const groups: { endpointId: string }[][] = [
+    ...byName.values(),
+    ...services.map(({ backends }) => backends),
+  ];
   const replicas = groups.flatMap((group) => (group.length > 1 ? group : []));
   return new Set([...listed.map(({ id }) => id), ...replicas.map(({ endpointId }) => endpointId)]);
 }
