@@ -6,7 +6,7 @@
 import type { ContainerSummary, Inspection, PodmanApi } from './podman-api';
 
 export class Guests {
-  /** The pod of each container that Skein has attached or refused. Empty if it has none. */
+  /** The pod of each attached container. Empty if it holds the namespaces of none. */
   readonly #podsOfOwners = new Map<string, string>();
   /** By the id of the guest. A guest never changes its owner. */
   readonly #owners = new Map<string, string>();
