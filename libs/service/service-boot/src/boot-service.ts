@@ -115,7 +115,7 @@ export function service<S extends z.ZodObject, Prepared = undefined>(
     const logger = createLogger(options.name, common.logLevel);
     const ignored = [
       ...ignoredSettings(commonSchema, environment),
-      ...unknownSettings(environment),
+      ...unknownSettings(options.configSchema, environment),
     ];
     for (const setting of ignored) logger.warn({ setting }, 'setting ignored');
     const closers: Closer[] = [];

@@ -61,7 +61,8 @@ describe('configuration', () => {
 
   it('names a variable that no program knows, without its value', () => {
     const environment = { SKEIN_LOG_LEVL: 'debug', SKEIN_VTEP: '192.0.2.1', PATH: '/bin' };
-    expect(unknownSettings(environment)).toEqual(['SKEIN_LOG_LEVL: unknown']);
+    expect(unknownSettings(z.object({}), environment)).toEqual(['SKEIN_LOG_LEVL: unknown']);
+    expect(unknownSettings(z.object({ logLevl: z.string() }), environment)).toEqual([]);
   });
 
   it('keeps a password unchanged except for its line end', () => {

@@ -55,8 +55,9 @@ export function ignoredSettings(schema: z.ZodObject, environment: Environment): 
 }
 
 /** One line for each `SKEIN_…` variable that no program knows. Not an error: Kubernetes sets such variables. */
-export function unknownSettings(environment: Environment): string[] {
-  const known = Object.values(settingNames).flat();
+export function unknownSettings(schema: z.ZodObject, environment: Environment): string[] {
+  const own = Object.keys(schema.shape as Shape).map(environmentName);
+  const known = [...own, ...Object.values(settingNames).flat()];
   const isUnknown = (name: string) => name.startsWith(environmentPrefix) && !known.includes(name);
   const names = Object.keys(environment).filter(isUnknown);
   return names.map((name) => `${name}: unknown`);
