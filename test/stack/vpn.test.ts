@@ -40,6 +40,15 @@ async function expectWholeTransfer(client: string, server: string, address: stri
   expect(await fragmented()).toEqual(before);
 }
 
+async function untilProbesPass(name: string): Promise<void> {
+  await soon(async () => {
+    const path = `/v1/explain?network=${name}&from=${name}-a&to=${name}-b`;
+    const { body } = await stack.call('GET', path);
+    expect(JSON.stringify(body.steps)).toContain('Host h1 reaches h2 with full-size frames');
+    expect(body).toMatchObject({ ok: true });
+  });
+}
+
 describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
   beforeAll(async () => {
     stack = await Stack.start({ managers: 1 });
@@ -70,12 +79,14 @@ describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
   ] as const;
 
   it.each(networks)(
-    'the network %s has an MTU of %d, and fragments no TCP',
+    'the network %s has an MTU of %d, passes its probes, and fragments no TCP',
     async (name, mtu, options) => {
       await stack.call('POST', '/v1/networks', { name, ...options });
       await stack.attach(name, 'h1', `${name}-a`);
       const addresses = await stack.attach(name, 'h2', `${name}-b`);
       expect(await stack.sh(`ip -n c-${name}-a link show eth0`)).toContain(`mtu ${mtu} `);
+      // Until a host listens, its kernel answers each probe with an error that is fragmented.
+      await untilProbesPass(name);
       const clients = [`c-${name}-a`, ...('hostAccess' in options ? ['host-h1'] : [])];
       for (const address of addresses)
         for (const client of clients) await expectWholeTransfer(client, `c-${name}-b`, address);
@@ -87,17 +98,6 @@ describeWherePossible(await lackingWireguard(), 'on a VPN', () => {
   it.each(networks.map(([name]) => name))('the network %s carries a large ping', async (name) => {
     for (const address of servers.get(name) ?? ['missing'])
       await stack.sh(`ip netns exec c-${name}-a ping -c 1 -w 20 -s 3000 ${address}`);
-  });
-
-  it.each(networks.map(([name]) => name))('the probes of the network %s pass', async (name) => {
-    await soon(async () => {
-      const { body } = await stack.call(
-        'GET',
-        `/v1/explain?network=${name}&from=${name}-a&to=${name}-b`,
-      );
-      expect(JSON.stringify(body.steps)).toContain('Host h1 reaches h2 with full-size frames');
-      expect(body).toMatchObject({ ok: true });
-    });
   });
 
   it('a host reserves the prefixes of the tables that its rules use', async () => {
