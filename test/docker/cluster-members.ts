@@ -50,7 +50,9 @@ export function describeClusterMembers(stack: () => DockerStack): void {
         const answer = await inside('h2', 'db2', 'nslookup -type=a db1.');
         expect(answer.match(/(?<=^Address: )[\d.]+$/gm)).toEqual([source]);
       });
-      expect(await get(`networks/${network}/services/db1`)).toMatchObject({ live: 0 });
+      expect(await get(`networks/${network}/services/db1`)).toMatchObject({
+        backends: [{ reason: 'starting' }],
+      });
     });
 
     it('reach an unhealthy member after a second copy of it has come and gone', async () => {
@@ -61,7 +63,7 @@ export function describeClusterMembers(stack: () => DockerStack): void {
       await Promise.all(members.map(({ host, name }) => start(host, name, unhealthy)));
       await start('h3', 'db2', unhealthy);
       const addresses = [expect.any(String)];
-      await eventually(async () => expect(await show()).toMatchObject({ addresses, suspended: 2 }));
+      await eventually(async () => expect(await show()).toMatchObject({ addresses, live: 2 }));
       await stack().engines.h3.run('rm', '-f', 'db2-1');
       started.pop();
       const hostname = await inside('h2', 'db2', 'hostname');

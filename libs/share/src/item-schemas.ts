@@ -229,7 +229,7 @@ export const shareServiceSchema = z.object({
   isRole: z.literal(true).optional(),
   /** `--services auto` has given it its addresses, and no label or command has asked for them. */
   isAutomatic: z.literal(true).optional(),
-  /** Only with `isAutomatic`: why backends are unready, by id. Their states do not tell it. */
+  /** Why backends are unready, by id. Their states do not tell it. */
   unready: z.record(z.string(), unreadySchema).optional(),
   /** Only with the option `resetsOnFailure`: the backends whose open connections are reset. */
   toReset: z.array(idSchema).optional(),

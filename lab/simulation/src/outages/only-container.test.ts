@@ -80,14 +80,14 @@ describe.each(['on', 'off'] as const)('after a power cut with the manager %s', (
     expect(targets()).toEqual([addressOf(container)]);
   });
 
-  it('an address that a label asks for still waits for its health', async () => {
+  it('an address that a label asks for leads to it too', async () => {
     const container = await addStrayCopy({ labels: { 'skein.service.address': 'true' } });
     await cluster.finish(cluster.host('h3').engine.stop(container));
     await cluster.wait(3_000);
     await cutPower(container, manager);
     await cluster.finish(cluster.host('h3').engine.start(container));
     await cluster.wait();
-    expect(targets()).toEqual([]);
+    expect(targets()).toEqual([addressOf(container)]);
   });
 });
 

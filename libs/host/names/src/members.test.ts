@@ -34,7 +34,7 @@ function ask(zone: Zone, name: string, asker?: string): number[] | string {
 }
 
 it.each<[string, Fields[], Record<Mode, number[]>]>([
-  ['one unready container', [starting], { dns: [], vip: [serviceHost], auto: [1] }],
+  ['one unready container', [starting], { dns: [1], vip: [serviceHost], auto: [1] }],
   ['one healthy container', [{}], { dns: [1], vip: [serviceHost], auto: [1] }],
   [
     'a container that has ended',

@@ -116,6 +116,8 @@ describe('zone', () => {
       member('joined', 3, { aliases: ['api', 'pool'] }),
       member('db-1', 4, { service: 'db', aliases: ['twin'], unready: 'starting' }),
       member('twin', 5, { service: 'db', unready: 'starting' }),
+      member('cache-1', 8, { service: 'cache', aliases: ['pair'], unready: 'paused' }),
+      member('pair', 9, { service: 'cache', unready: 'stopping' }),
       member('old', 6, { unready: 'stopping' }),
       member('new', 7, { aliases: ['old'] }),
     ]);
@@ -126,8 +128,10 @@ describe('zone', () => {
       ['so has a shared alias', 'pool.web', [1, 3]],
       ['their own name resolves', 'api-2', [2]],
       ['so does an alias that no other has', 'own', [2]],
-      ['a service without any still exists', 'db', []],
-      ['a shared name without any resolves to its holder', 'twin', [5]],
+      ['a service without any has those that wait for their health check', 'db', [4, 5]],
+      ['so has a shared name', 'twin', [4, 5]],
+      ['a service without those still exists', 'cache', []],
+      ['a shared name without those resolves to its holder', 'pair', [9]],
       ['a replacement takes over at once', 'old', [7]],
     ])('%s', (_, name, hosts) => {
       const records = hosts.map((host) => ({ type: 'A', data: `10.1.0.${host}` }));

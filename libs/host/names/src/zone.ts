@@ -19,7 +19,7 @@ import {
   reverseName,
   type Address,
 } from '@skein/ip';
-import { givenNames, isEnding, soleOwnerOf } from '@skein/share';
+import { awaitsHealth, givenNames, isEnding, soleOwnerOf } from '@skein/share';
 import { ownedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
 import { nameWithProject, StoppedNames, type NameOwner } from './stopped-names';
 
@@ -370,7 +370,8 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 const tasksPrefix = 'tasks.';
 
 /**
- * Returns the endpoints that can serve. If none can, a container is still found by its own name.
+ * Returns the endpoints that can serve. If none can, those that run take their place, and any
+ * container is still found by its own name.
  */
 function serving<Endpoint extends NamedEndpoint>(
   endpoints: readonly Endpoint[],
@@ -378,7 +379,9 @@ function serving<Endpoint extends NamedEndpoint>(
 ): readonly Endpoint[] {
   const ready = endpoints.filter(({ unready }) => unready === undefined);
   if (ready.length > 0) return ready;
-  return endpoints.filter((endpoint) => endpoint.name === name || ownNameOf(endpoint) === name);
+  return endpoints.filter(
+    (endpoint) => awaitsHealth(endpoint) || endpoint.name === name || ownNameOf(endpoint) === name,
+  );
 }
 
 function hasName(endpoint: NamedEndpoint, wanted: string): boolean {

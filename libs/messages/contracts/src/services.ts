@@ -33,7 +33,7 @@ export const backendSchema = z.object({
   addresses: z.array(cidrSchema),
   /** The service's name resolves only to `live` backends. */
   state: z.enum(['live', 'suspended']),
-  /** Why it is suspended. With `live`: it is unready, but the only container of the name. */
+  /** Why it is suspended. With `live`: it is unready, and so are all the others. */
   reason: z
     .enum([
       'host_down',

@@ -4,13 +4,12 @@ import { aloneProblems, unreadyProblems } from './service-problems';
 
 it.each([
   [{ unreadyForMs: 60_000 }, undefined],
-  [{}, /`hostname: db`.*network update pg --services auto/],
   [{ backends: [{ reason: 'starting' }, { reason: 'unhealthy' }] }, /skein.health=ignore/],
   [{ backends: [{ reason: 'check_failing' }] }, /skein service show pg db/],
   [{ unreadyForMs: 12_000, backends: [{ reason: 'unhealthy' }] }, /are unready/],
   [{ unreadyForMs: 0, backends: [{ reason: 'paused' }] }, /are paused/],
-  [{ resolvesTo: 'e1' }, /still resolves to its container/],
-  [{ live: 1 }, /still leads to its container/],
+  [{ resolvesTo: 'e1' }, /still resolves to them/],
+  [{ live: 1 }, /still leads to them/],
 ])('a service whose backends are unready, with %j', (fields, pattern) => {
   const service = {
     name: 'db',

@@ -145,14 +145,17 @@ describe('with --services auto', () => {
     ['both start at once, a is unhealthy, the host of b is lost', 'a b', 'a'],
     ['both start at once, a gets SIGTERM, the host of b is lost', 'b', ''],
     ['both start at once, a is unhealthy', 'b', 'b'],
-    ['both start at once, a is unhealthy, b is unhealthy', '', ''],
+    ['both start at once, a is unhealthy, b is unhealthy', 'a b', 'a b'],
+    ['both start at once, a is paused, b is unhealthy', 'b', 'b'],
+    ['both start at once, a is paused, b gets SIGTERM', 'a', 'a'],
+    ['a asks, b comes and goes, a is paused', '', ''],
     ['a starts, b comes and goes, a has ended', '', ''],
-    ['a asks, b comes and goes, a is unhealthy', '', ''],
-    ['a asks for its alias, b comes and goes, a is unhealthy', '', ''],
+    ['a asks, b comes and goes, a is unhealthy', 'a', 'a'],
+    ['a asks for its alias, b comes and goes, a is unhealthy', 'a', 'a'],
     ['a has a check, b comes and goes, a is unhealthy', '', ''],
-    ['service create, a starts, a is unhealthy', '', ''],
-    ['a starts, b comes and goes, a is unhealthy, update --address', '', ''],
-    ['a starts, b comes and goes, a is unhealthy, vip', '', ''],
+    ['service create, a starts, a is unhealthy', 'a', 'a'],
+    ['a starts, b comes and goes, a is unhealthy, update --address', 'a', 'a'],
+    ['a starts, b comes and goes, a is unhealthy, vip', 'a', 'a'],
   ])("%s: the address leads to '%s', and '%s' is live", async (sequence, serving, live) => {
     for (const step of sequence.split(', ')) await steps[step]!();
     await upkeep();
@@ -283,7 +286,7 @@ it('tells for how long all backends have been unready, and explain names the rem
   await tell('a', { readiness: 'unhealthy' });
   await upkeep();
   expect((await show()).unreadyForMs).toBe(180_000);
-  expect(await explained()).toMatch(/0 of 1.*`hostname: db`.*--services auto/);
+  expect(await explained()).toMatch(/1 of 1.*`hostname: db`.*--services auto/);
   await tell('a', { readiness: 'ready' });
   expect(await show()).not.toHaveProperty('unreadyForMs');
   expect(await explained()).toMatch(/connects from another address.*`hostname: db`/);

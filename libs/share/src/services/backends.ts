@@ -6,7 +6,7 @@ import { sharedNamesOf } from '../items';
 import { isNamedByCompose, isOneOff } from './compose-labels';
 import type { ServiceOptions } from './service-options';
 import { addressWishOf } from './address-rule';
-import { chosenAliasesOf, isEnding } from './member-names';
+import { awaitsHealth, chosenAliasesOf, isEnding } from './member-names';
 import { serviceNameOf } from './projects';
 
 /** `check_pending`: its check has no result yet, and another backend passes. `host_drained`: a backend on another host serves. */
@@ -23,12 +23,12 @@ type Health = Pick<EndpointFact, 'host' | 'unready' | 'checks'>;
 export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
   readonly endpoint: Endpoint;
   readonly state: BackendState;
-  /** Why it does not serve, or only for lack of others, or only because of `isSole`. */
+  /** Why it does not serve, or serves only for lack of others. */
   readonly reason?: BackendReason;
   /** It has no fault of its own, and would serve if the preferred backends did not. */
   readonly isStandby?: true;
-  /** It serves although it is unready, as the only container behind an automatic address. */
-  readonly isSole?: true;
+  /** It serves although it is unready, because no backend is ready. */
+  readonly isFallback?: true;
 }
 
 /**
@@ -120,13 +120,17 @@ export function backendStates<Endpoint extends Health>(
   const isDrained = ({ host }: Endpoint): boolean => hostOf(host)?.isTrafficDrained === true;
   const oneStays = endpoints.some((each) => !isDrained(each) && !reasonOf(each));
   const sole = isAutomatic && !isChecked ? soleOf(endpoints, isHostUp) : undefined;
+  // As on a bridge, where a container gets clients before its first check, and whatever its result.
+  const running = oneServes || isChecked ? [] : endpoints.filter(isHostUp).filter(awaitsHealth);
+  const undrained = running.filter((endpoint) => !isDrained(endpoint));
+  const fallbacks = new Set([sole, ...(undrained.length > 0 ? undrained : running)]);
   return endpoints.map((endpoint) => {
     const reason =
       reasonOf(endpoint) ?? (oneStays && isDrained(endpoint) ? 'host_drained' : undefined);
     if (reason === undefined) return { endpoint, state: 'serving' };
     if (endpoint.unready === 'stopped') return { endpoint, state: 'gone', reason };
-    if (endpoint === sole && endpoint.unready)
-      return { endpoint, state: 'serving', reason, isSole: true };
+    if (fallbacks.has(endpoint) && endpoint.unready)
+      return { endpoint, state: 'serving', reason, isFallback: true };
     if (ownFaultOf(endpoint)) return { endpoint, state: 'draining', reason };
     // A host is also down if only its agent has ended, and its containers then run on (P4). Nothing watches them, so they are the last
     // choice. Each host finds out by itself whether they are gone
@@ -153,8 +157,8 @@ function soleOf<Endpoint extends Health>(
 }
 
 /** Whether users see the backend as `live`. A last choice on a host that is down is not. */
-export function isLive({ reason, isSole }: ServiceBackend<Health>): boolean {
-  return reason === undefined || (isSole === true && reason !== 'host_down');
+export function isLive({ reason, isFallback }: ServiceBackend<Health>): boolean {
+  return reason === undefined || (isFallback === true && reason !== 'host_down');
 }
 
 /**

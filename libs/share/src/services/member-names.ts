@@ -44,6 +44,11 @@ export function isEnding({ unready }: { readonly unready?: string | undefined })
   return unready === 'stopping' || unready === 'stopped';
 }
 
+/** Whether the container runs, and only its runtime's health check has not passed. */
+export function awaitsHealth({ unready }: { readonly unready?: string | undefined }): boolean {
+  return unready === 'starting' || unready === 'unhealthy';
+}
+
 interface Bearer {
   readonly hostname?: string | undefined;
   readonly unready?: string | undefined;
@@ -93,14 +98,13 @@ export function memberRemedy(
 
 /** Says what to do about a service whose name leads nowhere, because all backends are unready. */
 export function unreadyRemedy(
-  network: Parameters<typeof memberRemedy>[0],
+  network: { readonly name: string },
   service: { readonly name: string; readonly backends: readonly { reason?: string | undefined }[] },
 ): string {
   const { name, backends } = service;
   if (backends.some(({ reason }) => reason === 'check_failing'))
     return `To see why its check fails, run \`skein service show ${network.name} ${name}\``;
-  if (backends.length === 1) return memberRemedy(network, name);
-  return 'If they become healthy only after others have reached them by this name, give them the label skein.health=ignore';
+  return 'A service with a check of its own takes only healthy containers: look at their health check, or give them the label skein.health=ignore';
 }
 
 /** Returns each hostname that runs on several hosts, with two of those. */

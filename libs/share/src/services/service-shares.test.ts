@@ -56,7 +56,22 @@ describe('the backends of a service', () => {
         backend('d', 'h2', { unready: 'stopped' }),
         down,
       ],
-      ['a draining', 'b serving', 'c draining', 'd gone'],
+      ['a serving', 'b serving', 'c draining', 'd gone'],
+    ],
+    [
+      'serve before their first health check, if no other is healthy',
+      [backend('a', 'h1', { unready: 'starting' }), backend('b', 'h2', { unready: 'unhealthy' })],
+      ['a serving', 'b serving'],
+    ],
+    [
+      'stop serving without their health check as soon as another is healthy',
+      [backend('a', 'h1', { unready: 'starting' }), backend('b', 'h2')],
+      ['a draining', 'b serving'],
+    ],
+    [
+      'need their health check if the service has a check of its own',
+      [checked, backend('a', 'h1', { ...passing, unready: 'starting' })],
+      ['a draining'],
     ],
     [
       'include the only holder of an alias',

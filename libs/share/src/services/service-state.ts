@@ -171,13 +171,11 @@ export class ServiceState<Of extends Facts = Facts> {
     const item: SharedService = { id, networkId, name, addresses, backends: listed };
     if (Object.keys(options).length > 0) item.options = options;
     if (isRole) item.isRole = true;
-    if (isAutomatic) {
-      item.isAutomatic = true;
-      const unready = chosen.flatMap(({ endpoint }) =>
-        endpoint.unready ? [[endpoint.id, endpoint.unready] as const] : [],
-      );
-      if (unready.length > 0) item.unready = Object.fromEntries(unready);
-    }
+    if (isAutomatic) item.isAutomatic = true;
+    const unready = chosen.flatMap(({ endpoint }) =>
+      endpoint.unready ? [[endpoint.id, endpoint.unready] as const] : [],
+    );
+    if (unready.length > 0) item.unready = Object.fromEntries(unready);
     if (resetsOnFailure && options.check)
       item.toReset = backendsToReset(name, chosen).map((each) => each.id);
     const kept = this.published ? [...this.around.keptOf(networkId).values()] : [];

@@ -3,7 +3,7 @@
 
 import type { Share } from '@skein/contracts';
 import { targetsIn } from '@skein/dataplane';
-import { addressWishOf, canonicalJson, isEnding } from '@skein/share';
+import { canonicalJson } from '@skein/share';
 import { bare } from '../../system/committed';
 import { netnsPrefix } from '../../system/host';
 import { lostBetween, pluggedOn } from '../../system/reach';
@@ -99,8 +99,8 @@ export class PeersFollow {
   }
 
   /**
-   * An unhealthy container serves if it is the only one behind an automatic address. Undefined if
-   * that depends on whether the viewer takes the hosts of the others for down.
+   * An unhealthy container serves if no other is healthy, unless its service has a check. Undefined
+   * if that depends on whether the viewer takes the hosts of the others for down.
    */
   private canServe(view: View, container: Container, service: string): boolean | undefined {
     const { viewer, host, networkId, shares } = view;
@@ -115,18 +115,17 @@ export class PeersFollow {
     const items = shares.map(({ services }) =>
       services?.find((item) => item.networkId === networkId && item.name === service),
     );
-    const automatic = items.filter((item) => item?.isAutomatic && !item.options?.check);
-    if (automatic.length === 0 || addressWishOf(spec.labels, service)) return false;
-    if (automatic.length < items.length || isChecked) return undefined;
+    const unchecked = items.filter((item) => item !== undefined && !item.options?.check);
+    if (unchecked.length === 0) return false;
+    if (unchecked.length < items.length || isChecked) return undefined;
     const others = [...viewer.names.endpoints.values()].filter((other) => {
       const { name, aliases, service: ofOther } = other.given ?? other;
       const isOther = other.networkId === networkId && other.addresses[0] !== addressesOf(run)[0];
       return isOther && [name, ofOther, ...aliases].includes(service);
     });
-    if (others.length === 0) return true;
-    const isCertain = others.some(
-      (other) => [viewer.id, host.id].includes(other.host) && !isEnding(other),
-    );
+    const healthy = others.filter(({ unready }) => unready === undefined);
+    if (healthy.length === 0) return true;
+    const isCertain = healthy.some((other) => [viewer.id, host.id].includes(other.host));
     return isCertain ? false : undefined;
   }
 

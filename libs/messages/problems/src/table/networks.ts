@@ -125,7 +125,7 @@ export const networkProblems = {
     message: {
       paused: 'All containers of service {name} are paused',
       reached:
-        "All running backends of service {name} are unready. Its name still {verb} to its container: look at the container's health check and log",
+        'All running backends of service {name} are unready. Its name still {verb} to them: look at their health check and log',
       unreached:
         'All running backends of service {name} are unready, so clients cannot reach it by its name. {advice}',
     },
