@@ -1,6 +1,6 @@
 // Ordinary sequences on a cluster with one manager, in which containers once lost their network.
 
-import { beforeEach, expect, it } from '@jest/globals';
+import { beforeEach, expect, it, jest } from '@jest/globals';
 import { drainHostContract, updateNetworkContract } from '@skein/contracts';
 import { bare } from '../system/committed';
 import { lostBetween, pluggedOn } from '../system/reach';
@@ -271,6 +271,29 @@ it.each([
   expect(containers.filter(({ run }) => run)).toEqual([]);
   cluster.turnManagersOff();
   cluster.nats.network.heal(from, to);
+  await cluster.finish(starts);
+  expect(containers.map(({ error }) => error)).toEqual(['', '']);
+  await cluster.endOutage();
+  expect(unreachable()).toEqual([]);
+});
+
+it('restarts two containers at once if the manager has answered, but its share never comes', async () => {
+  const { engine } = worker;
+  const containers = [db, await cluster.run(worker, { name: 'web' })];
+  await cluster.wait(2_000);
+  for (const container of containers) await cluster.finish(engine.stop(container));
+  await cluster.wait(2_000);
+  const { network } = cluster.nats;
+  const send = network.send.bind(network);
+  const lossOfPushes = jest.spyOn(network, 'send').mockImplementation((from, to, ...rest) => {
+    if (to !== 'h2' || !rest[1]?.includes('.program')) send(from, to, ...rest);
+  });
+  const starts = Promise.all(containers.map((container) => engine.start(container)));
+  cluster.simulation.ran();
+  await cluster.wait(4_500);
+  expect(containers.filter(({ run }) => run)).toEqual([]);
+  cluster.turnManagersOff();
+  lossOfPushes.mockRestore();
   await cluster.finish(starts);
   expect(containers.map(({ error }) => error)).toEqual(['', '']);
   await cluster.endOutage();

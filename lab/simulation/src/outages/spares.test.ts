@@ -127,6 +127,42 @@ it('on Docker 26, a stopped container that a wrong guess has displaced keeps a s
   expect(late.error).toContain('no spare address');
 });
 
+it.each([10, 30, 50, 70])(
+  'on Docker 26, a start %d ms after a wrong guess does not take the spare of the displaced container',
+  async (delayMs) => {
+    await begin(26, 'n1', 1);
+    const { engine } = worker;
+    const cache = await cluster.run(worker, { name: 'cache' });
+    await cluster.wait(2_000);
+    await loseManager();
+    for (const container of [db, cache]) await cluster.finish(engine.stop(container));
+    const [added, late] = ['added', 'late'].map((name) =>
+      engine.create({ name, networkId: 'n1', service: 'api' }),
+    );
+    const starts = [engine.start(added!), engine.start(cache)];
+    cluster.simulation.ran();
+    await cluster.wait(delayMs);
+    await cluster.finish(Promise.all([...starts, engine.start(late!)]));
+    await cluster.wait();
+    await cluster.finish(engine.start(db));
+    expect([db, cache].map(lossTo)).toEqual([null, null]);
+  },
+);
+
+it('on Docker 26, two containers start again at once in a network that is full', async () => {
+  await begin(26, smallNetwork.network, 0);
+  const { engine } = worker;
+  const own = [db, await cluster.run(worker, { name: 'cache', networkId: smallNetwork.network })];
+  for (let count = 0, error = ''; error === ''; count += 1) {
+    const spec = { name: `filler${count}`, networkId: smallNetwork.network };
+    ({ error } = await cluster.run(cluster.host('h1'), spec));
+  }
+  await cluster.wait(2_000);
+  for (const container of own) await cluster.finish(engine.stop(container));
+  await cluster.finish(Promise.all(own.map((container) => engine.start(container))));
+  expect(own.map(lossTo)).toEqual([null, null]);
+});
+
 it('a start takes a spare with a manager too, and the stock is refilled', async () => {
   await begin(26);
   const stock = keptBy('h2', 'spare').map(({ addresses }) => addresses[0]);

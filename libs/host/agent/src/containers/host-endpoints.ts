@@ -21,8 +21,10 @@ import {
   isOfOne,
   isRunning,
   keptAs,
+  type Choice,
   type Container,
   type ContainerUse,
+  type Situation,
   type Starting,
 } from '@skein/uses';
 import * as z from 'zod';
@@ -70,6 +72,12 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly logger: Logger;
 }
 
+type Choose = (
+  more?: Partial<Starting>,
+  changed?: Partial<Situation<OwnEndpoint>>,
+) => Choice<OwnEndpoint>;
+
+const withoutStore = { managers: 'lost' } as const;
 const sharePollMs = 200;
 const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
@@ -212,8 +220,11 @@ export class HostEndpoints {
     if (known !== undefined) return known;
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
-    const choose = (more?: Partial<Starting>) =>
-      chooseAddresses({ ...request, networkId, ...more }, this.#idle.situationIn(networkId));
+    const choose: Choose = (more, changed) =>
+      chooseAddresses(
+        { ...request, networkId, ...more },
+        { ...this.#idle.situationIn(networkId), ...changed },
+      );
     let choice = choose();
     if (choice.kind === 'wait') {
       const isServed = (): boolean => 'use' in choose();
@@ -227,16 +238,9 @@ export class HostEndpoints {
     }
     if (choice.kind === 'ask') {
       await Promise.all(choice.released.map((use) => reports.settled(use, registryTimeoutMs)));
-      const abandon = (): void => void this.tryDetach(id, request.network);
-      // Invariant (P12): if the manager fails meanwhile, the host's own addresses may do.
-      const needsManager = (): boolean => ['ask', 'refuse'].includes(choose().kind);
-      const mustGoOn = (): boolean => this.#mustFinishAlone(limit) && !needsManager();
-      const whileNeeded = { remainingMs: () => (mustGoOn() ? 0 : limit.remainingMs()) };
-      try {
-        return await this.attaches.attach(request, choice.preferred, whileNeeded, abandon);
-      } catch (thrown) {
-        throw needsManager() || !mayPass(SkeinError.from(thrown)) ? thrown : new UsedIdError();
-      }
+      const granted = await this.#askStore(request, choice.preferred, choose, limit);
+      if (granted !== undefined) return granted;
+      choice = choose({}, withoutStore);
     }
     if (choice.kind === 'repeat') throw new SkeinError('unavailable', repeatedStartText);
     if (!('use' in choice)) throw newContainerRefused();
@@ -256,6 +260,45 @@ export class HostEndpoints {
     };
     this.#demandFree(networkId, facts.mac);
     return own.apply(choice.use, { kind: 'start', facts });
+  }
+
+  /**
+   * Returns undefined if the store has no free address, and the host has kept one that may be the
+   * container's. Invariant (P12): the host's own addresses also do if the manager fails meanwhile.
+   */
+  async #askStore(
+    request: AttachRequest,
+    preferred: string[] | undefined,
+    choose: Choose,
+    limit: TimeLimit,
+  ): Promise<CommittedEndpoint | undefined> {
+    const { own, waiters } = this.options;
+    const { endpointId: id, network } = request;
+    let isAbandoned = false;
+    const abandon = (): void => {
+      isAbandoned = true;
+      void this.tryDetach(id, network);
+    };
+    const needsManager = (): boolean => ['ask', 'refuse'].includes(choose().kind);
+    const hasKept = (): boolean => choose({}, withoutStore).kind === 'kept';
+    const mustGoOn = (): boolean => this.#mustFinishAlone(limit) && !needsManager();
+    const whileNeeded = { remainingMs: () => (mustGoOn() ? 0 : limit.remainingMs()) };
+    let granted: CommittedEndpoint;
+    try {
+      granted = await this.attaches.attach(request, preferred, whileNeeded, abandon);
+    } catch (thrown) {
+      const error = SkeinError.from(thrown);
+      const takesKept = error.code === 'pool_exhausted' && hasKept();
+      if (takesKept && !isAbandoned) return undefined;
+      throw takesKept || (mayPass(error) && !needsManager()) ? new UsedIdError() : thrown;
+    }
+    // The answer can come without the share, and the host cannot use a grant that its share lacks.
+    const isInShare = (): boolean => own.running(id) !== undefined;
+    while (!isInShare() && hasKept() && whileNeeded.remainingMs() > lastTryMs)
+      await waiters.until(isInShare, managerPollMs);
+    if (isInShare() || !mustGoOn()) return granted;
+    abandon();
+    throw new UsedIdError();
   }
 
   /** Refuses the MAC of a running container, as a manager would. */

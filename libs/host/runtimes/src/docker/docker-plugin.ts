@@ -243,6 +243,8 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     const served = new Set(names?.values());
     const waiting = containers.filter((candidate) => !served.has(candidate.name));
     if (!endpoints.hasSpareAfter(network, waiting)) throw newContainerRefused();
+    // This gives the spare to the displaced container, before another start can take it.
+    endpoints.name(id, container);
   }
 
   async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {

@@ -19,3 +19,16 @@ it.each([
 ])('the address of a container that %s is kept', (_, facts, isKept) => {
   expect(withoutFuture([use], [givenContainer(facts)])).toEqual(isKept ? [] : [use]);
 });
+
+const older = { ...use, id: 'older' };
+const ofFormer = { ...use, id: 'of-former', container: { name: 'db', id: 'former' } };
+
+it.each([
+  ['the last that it had', [use, older], idle('n1'), ['older']],
+  ['its own before that of a former container', [ofFormer, use], idle(undefined), ['of-former']],
+  ['one for each interface', [use, older], [...idle('n1'), ...idle('n1')], []],
+  ['one in each network', [use, { ...older, networkId: 'n2' }], idle(undefined), []],
+])('of several addresses, a stopped container keeps %s', (_, uses, attachments, released) => {
+  const container = givenContainer({ name: 'db', id: 'id-of-db', attachments });
+  expect(withoutFuture(uses, [container]).map(({ id }) => id)).toEqual(released);
+});
