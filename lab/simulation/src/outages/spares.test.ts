@@ -1,6 +1,6 @@
 // New containers on spare addresses, with the production agent, plugin, registry and actor.
 
-import { describe, expect, it } from '@jest/globals';
+import { describe, expect, it, jest } from '@jest/globals';
 import {
   createEndpointsContract,
   drainHostContract,
@@ -159,6 +159,8 @@ it('on Docker 26, two containers start again at once in a network that is full',
   }
   await cluster.wait(2_000);
   for (const container of own) await cluster.finish(engine.stop(container));
+  // The registry asks the host for kept addresses, but may get none, as when its request is lost.
+  jest.spyOn(worker.agent!.endpoints, 'releaseKept').mockResolvedValue(false);
   await cluster.finish(Promise.all(own.map((container) => engine.start(container))));
   expect(own.map(lossTo)).toEqual([null, null]);
 });
