@@ -31,6 +31,16 @@ function unreachable(): string[] {
   });
 }
 
+/** Loses the messages of one direction whose subject contains the text. */
+function loseMessages(sender: string, receiver: string, text: string): { mockRestore(): void } {
+  const { network } = cluster.nats;
+  const send = network.send.bind(network);
+  return jest.spyOn(network, 'send').mockImplementation((from, to, parcel, subject) => {
+    const isLost = from === sender && to === receiver && subject?.includes(text);
+    if (!isLost) send(from, to, parcel, subject);
+  });
+}
+
 async function expectReachableUntilManagerIsBack(): Promise<void> {
   await cluster.wait();
   expect(unreachable()).toEqual([]);
@@ -283,11 +293,7 @@ it('restarts two containers at once if the manager has answered, but its share n
   await cluster.wait(2_000);
   for (const container of containers) await cluster.finish(engine.stop(container));
   await cluster.wait(2_000);
-  const { network } = cluster.nats;
-  const send = network.send.bind(network);
-  const lossOfPushes = jest.spyOn(network, 'send').mockImplementation((from, to, ...rest) => {
-    if (to !== 'h2' || !rest[1]?.includes('.program')) send(from, to, ...rest);
-  });
+  const lossOfPushes = loseMessages(natsName, 'h2', '.program');
   const starts = Promise.all(containers.map((container) => engine.start(container)));
   cluster.simulation.ran();
   await cluster.wait(4_500);
@@ -299,6 +305,28 @@ it('restarts two containers at once if the manager has answered, but its share n
   await cluster.endOutage();
   expect(unreachable()).toEqual([]);
 });
+
+it.each([3_000, 4_000, 5_000])(
+  'restarts two containers at once if their attaches are lost, and after %d ms the manager too',
+  async (afterMs) => {
+    const { engine } = worker;
+    const containers = [db, await cluster.run(worker, { name: 'web' })];
+    await cluster.wait(2_000);
+    for (const container of containers) await cluster.finish(engine.stop(container));
+    await cluster.wait(2_000);
+    const lossOfAttaches = loseMessages('h2', natsName, '.attach-own');
+    const starts = Promise.all(containers.map((container) => engine.start(container)));
+    cluster.simulation.ran();
+    await cluster.wait(afterMs);
+    cluster.nats.network.cut('h2', natsName);
+    await cluster.finish(starts);
+    expect(containers.map(({ error }) => error)).toEqual(['', '']);
+    lossOfAttaches.mockRestore();
+    cluster.nats.network.heal('h2', natsName);
+    await cluster.endOutage();
+    expect(unreachable()).toEqual([]);
+  },
+);
 
 it('gives up on a failed manager while Docker still has time to wait for a lost host', async () => {
   const { engine } = worker;

@@ -77,7 +77,8 @@ it.each([
 ])('%s', async (_, hasEnded, facts, status) => {
   const place = { id: 'e1', networkId: 'n1', addresses: ['10.1.0.2/24'], mac: '02:00:00:00:00:01' };
   const refusals = [new SkeinError('mac_taken', 'held by e1', { facts })];
-  const request = async () => (refusals.length > 0 ? Promise.reject(refusals.pop()) : {});
+  const request = async () =>
+    refusals.length > 0 ? Promise.reject(refusals.pop()) : { endpoint: place };
   const { endpoints, own, committed } = withGivenRegistry({ time, request });
   const stored = { ...place, host: 'h1', name: 'db', aliases: [], isKept: hasEnded || undefined };
   committed.restore({ hosts: [], networks: [], endpoints: [stored] });

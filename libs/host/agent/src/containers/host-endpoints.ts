@@ -263,8 +263,8 @@ export class HostEndpoints {
   }
 
   /**
-   * Returns undefined if the store has no free address, and the host has kept one that may be the
-   * container's. Invariant (P12): the host's own addresses also do if the manager fails meanwhile.
+   * Invariant (P12): if the host has addresses that it would use without a manager, the store gets
+   * only some of the time. Returns undefined if the start must go on with those addresses.
    */
   async #askStore(
     request: AttachRequest,
@@ -279,24 +279,24 @@ export class HostEndpoints {
       isAbandoned = true;
       void this.tryDetach(id, network);
     };
-    const needsManager = (): boolean => ['ask', 'refuse'].includes(choose().kind);
-    const hasKept = (): boolean => choose({}, withoutStore).kind === 'kept';
-    const mustGoOn = (): boolean => this.#mustFinishAlone(limit) && !needsManager();
-    const whileNeeded = { remainingMs: () => (mustGoOn() ? 0 : limit.remainingMs()) };
+    const hasOwn = (): boolean => 'use' in choose({}, withoutStore);
+    const forStore = { remainingMs: () => limit.remainingMs() - (hasOwn() ? finishAloneMs : 0) };
+    if (hasOwn() && forStore.remainingMs() < lastTryMs) return undefined;
     let granted: CommittedEndpoint;
     try {
-      granted = await this.attaches.attach(request, preferred, whileNeeded, abandon);
+      granted = await this.attaches.attach(request, preferred, forStore, abandon);
     } catch (thrown) {
       const error = SkeinError.from(thrown);
-      const takesKept = error.code === 'pool_exhausted' && hasKept();
-      if (takesKept && !isAbandoned) return undefined;
-      throw takesKept || (mayPass(error) && !needsManager()) ? new UsedIdError() : thrown;
+      const isFull = error.code === 'pool_exhausted' && choose({}, withoutStore).kind === 'kept';
+      if (!isFull && !(mayPass(error) && hasOwn())) throw thrown;
+      if (isAbandoned) throw new UsedIdError();
+      return undefined;
     }
     // The answer can come without the share, and the host cannot use a grant that its share lacks.
     const isInShare = (): boolean => own.running(id) !== undefined;
-    while (!isInShare() && hasKept() && whileNeeded.remainingMs() > lastTryMs)
+    while (!isInShare() && hasOwn() && forStore.remainingMs() > 0)
       await waiters.until(isInShare, managerPollMs);
-    if (isInShare() || !mustGoOn()) return granted;
+    if (isInShare() || !hasOwn()) return granted;
     abandon();
     throw new UsedIdError();
   }
