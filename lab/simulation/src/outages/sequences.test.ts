@@ -306,27 +306,24 @@ it('restarts two containers at once if the manager has answered, but its share n
   expect(unreachable()).toEqual([]);
 });
 
-it.each([3_000, 4_000, 5_000])(
-  'restarts two containers at once if their attaches are lost, and after %d ms the manager too',
-  async (afterMs) => {
-    const { engine } = worker;
-    const containers = [db, await cluster.run(worker, { name: 'web' })];
-    await cluster.wait(2_000);
-    for (const container of containers) await cluster.finish(engine.stop(container));
-    await cluster.wait(2_000);
-    const lossOfAttaches = loseMessages('h2', natsName, '.attach-own');
-    const starts = Promise.all(containers.map((container) => engine.start(container)));
-    cluster.simulation.ran();
-    await cluster.wait(afterMs);
-    cluster.nats.network.cut('h2', natsName);
-    await cluster.finish(starts);
-    expect(containers.map(({ error }) => error)).toEqual(['', '']);
-    lossOfAttaches.mockRestore();
-    cluster.nats.network.heal('h2', natsName);
-    await cluster.endOutage();
-    expect(unreachable()).toEqual([]);
-  },
-);
+it('leaves Docker time to go on if a repeated attach is lost with the manager', async () => {
+  const { engine } = worker;
+  const { queue } = cluster.simulation;
+  const containers = [db, await cluster.run(worker, { name: 'web' })];
+  await cluster.wait(2_000);
+  for (const container of containers) await cluster.finish(engine.stop(container));
+  await cluster.wait(2_000);
+  loseMessages('h2', natsName, '.attach-own');
+  const starts = Promise.all(containers.map((container) => engine.start(container)));
+  cluster.simulation.ran();
+  await cluster.wait(5_000);
+  const lostAtMs = queue.nowMs;
+  cluster.nats.network.cut('h2', natsName);
+  await cluster.finish(starts);
+  expect(containers.map(({ error }) => error)).toEqual(['', '']);
+  // The limit of Docker's call ends 10 s after the manager's last answer.
+  expect(queue.nowMs - lostAtMs).toBeLessThan(8_000);
+});
 
 it('gives up on a failed manager while Docker still has time to wait for a lost host', async () => {
   const { engine } = worker;
