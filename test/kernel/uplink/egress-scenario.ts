@@ -121,7 +121,8 @@ publishByHand();
 observed['published'] = await net.call(vteps.h1, { port: 80, ...large });
 sh(`for netns in h1 sk-h1-100; do ip netns exec $netns nft delete table inet test; done`);
 
-await use(everything({ hosts: ['lan', 'h1'] }), { policy: 'deny' });
+// With a second host, one late answer to a check would send the connection there.
+await use(everything({ hosts: ['lan'] }), { policy: 'deny' });
 const denying = () => all({ allowed: t.call(internet.ipv4, large), other: outside() });
 observed['deny'] = await denying();
 await use(everything({ hosts: ['h1'] }), { policy: 'deny' });
