@@ -50,11 +50,12 @@ async function use(egressRoutes: EgressRoutes | undefined, more: Options = {}): 
   const bare = { id, vni, mtu, subnets, outbound: true, egressClients: ['h1', 'h2'] };
   const networks =
     served.length === 0 ? [] : [{ ...bare, egressRoutes: Object.fromEntries(served) }];
-  const outcomes = await Promise.all([
-    agents.h1.program(whole),
-    agents.h2.program(whole),
-    agents.lan.program({ hosts, networks, endpoints: [] }),
-  ]);
+  // The egress hosts come first, since a client doubts a host that cannot answer its first check.
+  const outcomes = [
+    await agents.lan.program({ hosts, networks, endpoints: [] }),
+    await agents.h1.program(whole),
+    await agents.h2.program(whole),
+  ];
   faults.push(...outcomes.flatMap((outcome) => outcome.faults));
 }
 
