@@ -44,7 +44,7 @@ export const drainCases: readonly Case[] = [
     },
   },
   {
-    title: 'a start is refused without a wait while the agent is stopped',
+    title: 'a start that is refused while the agent is stopped names that cause',
     notFor: { rootless: "A user's plugin cannot ask systemd, so it waits for the agent." },
     run: async (scene) => {
       await scene.stopAgent();

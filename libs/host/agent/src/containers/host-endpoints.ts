@@ -24,7 +24,6 @@ import {
   type Choice,
   type Container,
   type ContainerUse,
-  type Situation,
   type Starting,
 } from '@skein/uses';
 import * as z from 'zod';
@@ -72,12 +71,6 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly logger: Logger;
 }
 
-type Choose = (
-  more?: Partial<Starting>,
-  changed?: Partial<Situation<OwnEndpoint>>,
-) => Choice<OwnEndpoint>;
-
-const withoutStore = { managers: 'lost' } as const;
 const sharePollMs = 200;
 const descriptionWaitMs = 3_000;
 /** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
@@ -220,11 +213,11 @@ export class HostEndpoints {
     if (known !== undefined) return known;
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
-    const choose: Choose = (more, changed) =>
-      chooseAddresses(
-        { ...request, networkId, ...more },
-        { ...this.#idle.situationIn(networkId), ...changed },
-      );
+    const situation = () => this.#idle.situationIn(networkId);
+    const choose = (more?: Partial<Starting>) =>
+      chooseAddresses({ ...request, networkId, ...more }, situation());
+    const chooseAlone = () =>
+      chooseAddresses({ ...request, networkId }, { ...situation(), managers: 'lost' });
     let choice = choose();
     if (choice.kind === 'wait') {
       const isServed = (): boolean => 'use' in choose();
@@ -238,9 +231,9 @@ export class HostEndpoints {
     }
     if (choice.kind === 'ask') {
       await Promise.all(choice.released.map((use) => reports.settled(use, registryTimeoutMs)));
-      const granted = await this.#askStore(request, choice.preferred, choose, limit);
+      const granted = await this.#askStore(request, choice.preferred, chooseAlone, limit);
       if (granted !== undefined) return granted;
-      choice = choose({}, withoutStore);
+      choice = chooseAlone();
     }
     if (choice.kind === 'repeat') throw new SkeinError('unavailable', repeatedStartText);
     if (!('use' in choice)) throw newContainerRefused();
@@ -269,7 +262,7 @@ export class HostEndpoints {
   async #askStore(
     request: AttachRequest,
     preferred: string[] | undefined,
-    choose: Choose,
+    chooseAlone: () => Choice<OwnEndpoint>,
     limit: TimeLimit,
   ): Promise<CommittedEndpoint | undefined> {
     const { own, waiters } = this.options;
@@ -279,7 +272,7 @@ export class HostEndpoints {
       isAbandoned = true;
       void this.tryDetach(id, network);
     };
-    const hasOwn = (): boolean => 'use' in choose({}, withoutStore);
+    const hasOwn = (): boolean => 'use' in chooseAlone();
     const forStore = { remainingMs: () => limit.remainingMs() - (hasOwn() ? finishAloneMs : 0) };
     if (hasOwn() && forStore.remainingMs() < lastTryMs) return undefined;
     let granted: CommittedEndpoint;
@@ -287,7 +280,7 @@ export class HostEndpoints {
       granted = await this.attaches.attach(request, preferred, forStore, abandon);
     } catch (thrown) {
       const error = SkeinError.from(thrown);
-      const isFull = error.code === 'pool_exhausted' && choose({}, withoutStore).kind === 'kept';
+      const isFull = error.code === 'pool_exhausted' && chooseAlone().kind === 'kept';
       if (!isFull && !(mayPass(error) && hasOwn())) throw thrown;
       if (isAbandoned) throw new UsedIdError();
       return undefined;
