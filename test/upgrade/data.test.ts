@@ -53,6 +53,8 @@ async function startOn(folder: string, recorded: Recorded, backup?: string): Pro
   const registry = {
     SKEIN_TUNNEL_KEY_MAX_AGE_MS: '0',
     SKEIN_HISTORY_MAX_AGE_MS: '3153600000000',
+    // An agent that starts slowly must not be marked as down, since that changes its record.
+    SKEIN_HOLD_DOWN_MS: '600000',
   };
   const settings = { registry, 'host-agent': { ...agentSettings(folder), SKEIN_BOOT_ID } };
   const build = await RunningBuild.start(root, { data: cluster, backup, settings });
