@@ -1,6 +1,6 @@
 // A registry on a restored store, with the real ledgers of agents that have seen a later state.
 
-import { afterEach, beforeEach, describe, expect, it } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals';
 import { EndpointLedger, ServiceLedger } from '@skein/agent';
 import {
   agentStatusContract,
@@ -134,6 +134,21 @@ it('keeps running containers, also with the address or name that the backup give
   expect(world.agent('h1').kept.toShare().endpoints).toHaveLength(3);
   await expect(run('h1', 'rival', 11)).rejects.toMatchObject({ code: 'address_taken' });
   await run('h1', 'next', 12);
+});
+
+it('asks a host again that reboots while its report is being merged', async () => {
+  await takeBackup();
+  await run('h2', 'late', 11);
+  absent.add('h1');
+  await restore();
+  const refresh = world.view.refresh.bind(world.view);
+  jest.spyOn(world.view, 'refresh').mockImplementation(async (prefix, deadline) => {
+    if (prefix === keys.allServices && world.agent('h2').bootId !== 'boot-2')
+      await world.host('h2', { bootId: 'boot-2' });
+    await refresh(prefix, deadline);
+  });
+  absent.clear();
+  expect(await merged()).toEqual(['late h2 10.1.0.11/16']);
 });
 
 it('brings back endpoints that a client has deleted, unless a running one has their address', async () => {

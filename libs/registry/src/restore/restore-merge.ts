@@ -149,6 +149,8 @@ export class RestoreMerge {
     if (widened.size > 0) await view.refresh(keys.allEndpoints, within(catchUpMs));
     for (const [id, added] of widened) await this.#widen(id, added);
     await this.#restoreTunnels();
+    // Invariant (P1): a host that has rebooted meanwhile has not got its addresses, so it reports again.
+    if (this.#awaited().length > 0) return;
     const { succeeded, revision } = await store.txn({
       compare: [fence()],
       success: [
