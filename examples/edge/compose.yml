@@ -12,6 +12,7 @@ services:
       # The certificates of this proxy. Without them, each start would ask for new ones.
       - data:/data
     labels:
+      skein.spread: 'true'
       # Port 80 leads to each proxy that runs. Port 443 leads only to those with a valid certificate.
       skein.service.check: tcp:80
       skein.alias.https.check: http:8081/has-certificate

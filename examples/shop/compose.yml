@@ -4,7 +4,7 @@ services:
     image: shop
     command: nginx -c /shop/nginx.conf -g 'daemon off;'
     volumes: ['./:/shop:ro,z']
-    labels: { skein.publish: '80' }
+    labels: { skein.publish: '80', skein.spread: 'true' }
     restart: unless-stopped
     networks: [front]
   web:
@@ -12,7 +12,7 @@ services:
     command: python3 /shop/web.py
     init: true
     # nginx resolves this name only once, so it needs a service address from the first replica on.
-    labels: { skein.service.address: 'true' }
+    labels: { skein.service.address: 'true', skein.spread: 'true' }
     volumes: ['./:/shop:ro,z']
     restart: unless-stopped
     healthcheck:

@@ -13,6 +13,7 @@ import { composePrograms, documented, lackingCurrentCompose } from './compose-pr
 import { startOutsideServer } from './lookup/lookup-programs';
 import { output } from './runtimes';
 
+const spread = { 'skein.spread': 'true' };
 const server = { image: imageName, command: 'httpd -f -h /etc', stop_signal: 'SIGKILL' };
 
 function machinesOf({ stack, engines }: DockerStack, folder: string, path: string): Machines {
@@ -111,8 +112,11 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
         services: { web: { ...server, ...web } },
         networks: { default: { ...documented, driver_opts: options } },
       });
-      const ownFile = (host: string, labels = {}, options: object = { flows: 'true' }) =>
-        fileWith(options, { environment: { HOST: host }, labels });
+      const ownFile = (
+        host: string,
+        labels: object = spread,
+        options: object = { flows: 'true' },
+      ) => fileWith(options, { environment: { HOST: host }, labels });
       for (const host of ['h1', 'h2'] as const) await compose(host, ownFile(host), 'up -d');
       await eventually(async () => {
         const listed = await machines.skein('endpoint list mill-default');
@@ -127,7 +131,7 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
           new RegExp(`host:? +${host}`),
         );
 
-      const labels = { 'skein.differs-by-host': 'true' };
+      const labels = { ...spread, 'skein.differs-by-host': 'true' };
       await compose('h2', ownFile('h2'), 'down');
       await expect(
         compose('h2', ownFile('h2', labels, { flows: 'false' }), 'up -d'),
@@ -146,7 +150,10 @@ export function describeChangedProjects(stack: () => DockerStack, path: string):
     });
 
     it('a host withdraws its backends before its engine stops', async () => {
-      const file = { services: { web: server }, networks: { default: documented } };
+      const file = {
+        services: { web: { ...server, labels: spread } },
+        networks: { default: documented },
+      };
       for (const host of ['h1', 'h2'] as const) await compose(host, file, 'up -d');
       const ask = 'docker exec mill-web-1 nslookup -type=a tasks.web | grep -c "^Address: "';
       await eventually(async () => expect(await machines.on('h1', ask)).toBe('2\n'));

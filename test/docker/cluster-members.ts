@@ -61,7 +61,7 @@ export function describeClusterMembers(stack: () => DockerStack): void {
       const unhealthy = [`--network=${network}`, '--health-cmd=false', '--health-interval=1h'];
       const show = () => get(`networks/${network}/services/db2`);
       await Promise.all(members.map(({ host, name }) => start(host, name, unhealthy)));
-      await start('h3', 'db2', unhealthy);
+      await start('h3', 'db2', [...unhealthy, '--label=skein.hosts=h2,h3']);
       const addresses = [expect.any(String)];
       await eventually(async () => expect(await show()).toMatchObject({ addresses, live: 2 }));
       await stack().engines.h3.run('rm', '-f', 'db2-1');

@@ -112,7 +112,7 @@ async function placeByProfiles(docker: DockerStack, program: string): Promise<vo
   expect(await servicesOn('h1')).toEqual(['db', 'web']);
   expect(faultsOf([await compose('h1', 'down')])).toEqual([]);
 
-  const web = { profiles: ['h1', 'h2'] };
+  const web = { profiles: ['h1', 'h2'], labels: { 'skein.hosts': 'h1,h2' } };
   const db = { profiles: ['h3'] };
   write({ ...web, depends_on: ['db'] }, db);
   const refused = await compose('h1', 'up', '-d', 'web');

@@ -128,9 +128,11 @@ export async function followContainer(docker: DockerStack): Promise<void> {
   const current = async (name: string): Promise<string[]> => [
     await docker.addressOf('h2', name, 'web'),
   ];
+  // For a moment, both containers have the name `site`.
+  const onBoth = '--label=skein.hosts=h1,h2';
   const [old, next] = await Promise.all([
-    start(docker, 'h1', 'site'),
-    start(docker, 'h2', 'draft', '--network-alias', 'preview'),
+    start(docker, 'h1', 'site', onBoth),
+    start(docker, 'h2', 'draft', '--network-alias', 'preview', onBoth),
   ]);
   await expectAnswer(docker, 'site', [old]);
   await expectAnswer(docker, 'draft', [next]);

@@ -1,6 +1,7 @@
 // Projects that share names and networks (P16), with the labels that Compose would set.
 
 import { afterEach, beforeAll, describe, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { imageName } from '@skein/docker-engines';
 import type { DockerStack, HostId } from '@skein/harness';
 import { eventually } from '@skein/waiting';
@@ -85,45 +86,51 @@ export function describeSharedNames(stack: () => DockerStack): void {
       await expectAnswers('h3', 'edge-nginx', 'www', 'blue on h2\ngreen on h1');
     });
 
-    it('send no visitors to a staging copy that depends on a second database', async () => {
-      await stack().network('inner', '10.77.3.0/24', { services: 'auto' });
+    it('keep a container name in its project', async () => {
       await start('h3', 'edge-nginx', ['proxy']);
-      for (const host of ['h1', 'h2'] as const) {
-        await start(host, 'photos-db', ['inner'], '--volume=/data');
-        await start(
-          host,
-          'photos-app',
-          ['proxy', 'inner'],
-          '-lcom.docker.compose.depends_on=db:service_started:false',
-        );
-        await expectAnswers('h3', 'edge-nginx', 'app.photos', 'photos on h1');
+      for (const [host, project] of [
+        ['h1', 'forum'],
+        ['h2', 'polls'],
+      ] as const) {
+        await start(host, `${project}-client`, ['proxy']);
+        await start(host, `${project}-of${project}`, ['proxy']);
+        await docker(host, 'rename', `${project}-of${project}`, 'store');
+        created.push([host, 'store']);
       }
-      await eventually(async () =>
-        expect(await stack().stack.skein('service show proxy app.photos')).toMatch(
-          /h2 .*second copy/,
-        ),
-      );
-      await expectAnswers('h3', 'edge-nginx', 'app.photos', 'photos on h1');
+      await expectAnswers('h1', 'forum-client', 'store', 'forum on h1');
+      await expectAnswers('h2', 'polls-client', 'store', 'polls on h2');
+      await expectAnswers('h3', 'edge-nginx', 'store', 'forum on h1');
     });
 
-    it('do not split a database, and doctor says why', async () => {
-      await start('h1', 'mill-db', ['proxy'], '--volume=/data');
-      await start('h1', 'mill-web', ['proxy']);
-      await expectAnswers('h1', 'mill-web', 'db', 'mill on h1');
-      await create('h2', 'mill-db', ['proxy'], '--volume=/data');
+    it('do not split a database, and move it only by a command', async () => {
+      await start('h1', 'mill-db', ['proxy']);
       await start('h2', 'mill-web', ['proxy']);
-      const lookUp = await stack().engines.h2.try('exec', 'mill-web', 'nslookup', '-type=a', 'db.');
-      expect(lookUp.stdout).toContain('NXDOMAIN');
-      await docker('h2', 'start', 'mill-db');
-      await eventually(async () =>
-        expect(await stack().stack.skein('doctor')).toMatch(
-          /db\.mill keeps data.*mill-db, mill-web/,
-        ),
-      );
-      await expectAnswers('h1', 'mill-web', 'db', 'mill on h1');
-      await expectAnswers('h2', 'mill-web', 'db', 'nothing');
-      await docker('h2', 'rm', '-fv', 'mill-db');
+      const refusal = await start('h2', 'mill-db', ['proxy']).catch(String);
+      expect(refusal).toContain('db.mill is on h1');
       await expectAnswers('h2', 'mill-web', 'db', 'mill on h1');
+      const run = (line: string) => stack().stack.skein(`${line.slice('skein '.length)} --yes`);
+      const move = advised('containers/start-refusal: skein service move', String(refusal));
+      expect(await run(move)).toContain('its data has not moved');
+      await docker('h2', 'start', 'mill-db');
+      await expectAnswers('h2', 'mill-web', 'db', 'mill on h2');
+      const problem = await eventually(async () => {
+        const said = await stack().stack.skein('doctor');
+        expect(said).toMatch(/db\.mill has a second copy.*mill-db on h1.*mill-db on h2/);
+        return said;
+      });
+      await run(advised('table/networks: skein service move', problem, { HOST: 'h1' }));
+      await expectAnswers('h2', 'mill-web', 'db', 'mill on h1');
+      await expect(docker('h2', 'restart', '-t0', 'mill-db')).rejects.toThrow('db.mill is on h1');
+    });
+
+    it('get rules that name their project', async () => {
+      await start('h1', 'mill-db', ['proxy']);
+      for (const name of ['db', 'db.mill'])
+        await eventually(async () =>
+          expect(
+            await stack().stack.skein(`policy allow proxy --from any --to ${name} --dry-run`),
+          ).toContain(`service=db,label:${projectLabel}=mill`),
+        );
     });
   });
 }

@@ -184,9 +184,11 @@ describeWherePossible(lacking, 'while no manager answers', () => {
     await control().call('start', { process: 'engine-h2' });
     await untilNamed('when the drain ends: db, one');
     await h2.run('stop', 'db');
-    await h3.run(...runArgs('db', 'back'));
+    await expect(h3.run(...runArgs('db', 'back'))).rejects.toThrow('db is on h2');
+    await docker.stack.skein('service move shop db h3 --yes');
+    await h3.run('start', 'db');
     expect(await docker.stack.skein('host undrain h2')).toMatch(
-      /again\nstarted one\n.* db \(it was started on h3 meanwhile\)/,
+      /again\nstarted one\n.* db.*service_elsewhere: db is on h3/,
     );
     expect(await h2.run('ps', '--format={{.Names}}')).toBe('one');
     await eventually(async () =>

@@ -24,7 +24,7 @@ describeWherePossible(lacking, 'the commands of deploy tools', () => {
 
     it('finds its network, once the bridge of that name is gone', async () => {
       await world.on('h2', 'docker network create kamal; docker network rm kamal');
-      await world.on('h1', 'skein network create kamal --subnet 10.85.0.0/20');
+      await world.on('h1', 'skein network create kamal --subnet 10.85.0.0/20 --spread');
       for (const host of both)
         expect(await world.refused(host, 'docker network create kamal')).toContain(
           'already exists',

@@ -72,6 +72,7 @@ describeWherePossible(
     it('show none after two of them have moved', async () => {
       await compose('h2', 'wiki', 'down');
       await compose('h3', 'wiki', 'up -d');
+      await world.on('h1', 'skein service move shop-default app h3 --yes');
       await compose('h3', 'shop', 'up -d app');
       await compose('h2', 'shop', 'rm -sf app');
       await expectQuiet();

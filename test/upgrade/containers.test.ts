@@ -6,15 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals';
 import { lastRelease } from '@skein/application';
-import type { Share } from '@skein/contracts';
+import type { Share, ShareEndpoint } from '@skein/contracts';
 import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
-import { admissionsSchema, secondCopies } from '@skein/share';
+import { admissionsSchema, isSecondCopyItem, placementOfItem } from '@skein/share';
 import { readState } from '../../libs/host/agent/src/saved/saved-format';
 import { PluginStateFile } from '../../libs/host/runtimes/src/docker/plugin-state-file';
-import { KnownReplicas } from '../../libs/host/runtimes/src/containers/starts/known-replicas';
-import { ContainerStandings } from '../../libs/host/runtimes/src/projects/container-standings';
-import { RefusedStarts } from '../../libs/host/runtimes/src/containers/starts/refused-starts';
 import { UsedNetworks } from '../../libs/host/runtimes/src/containers/networks/used-networks';
 import { settled } from '../../libs/registry/test/records';
 import { World } from '../../libs/registry/test/world';
@@ -23,7 +20,15 @@ import { containersSuffix, type RecordedContainers } from './record-containers';
 
 const dataFolder = join(import.meta.dirname, 'data');
 const recordedFiles = readdirSync(dataFolder).filter((name) => name.endsWith(containersSuffix));
-const standingLabels = ['skein.apart', 'skein.copy', 'skein.was-spread', 'skein.withheld'];
+
+/** The fields in which releases tell a placement, or that one of them lacks. */
+const placementFields = ['placement', 'copy', 'withheld', 'shortNames', 'sharedName'];
+
+/** Returns an item as this release reads it. */
+function withPlacement(item: ShareEndpoint): object {
+  const others = Object.entries(item).filter(([field]) => !placementFields.includes(field));
+  return { ...Object.fromEntries(others), placement: placementOfItem(item) };
+}
 
 it('the last release has recorded the data of its containers', () => {
   expect(recordedFiles).toContain(lastRelease + containersSuffix);
@@ -59,7 +64,7 @@ describe.each(recordedFiles)('%s', (file) => {
   function agentWith(hostId: string, share: Share): Json {
     const committed = (id: string) => share.endpoints.find((endpoint) => endpoint.id === id);
     const side = { share: () => share, isShareKnown: () => true, committed };
-    const endpoints = { side, stored: [], cluster: { hasManager: false }, lostHosts: new Set() };
+    const endpoints = { side, cluster: { hasManager: false } };
     return { hostId, endpoints, time: systemTime, logger: silentLogger };
   }
 
@@ -75,17 +80,19 @@ describe.each(recordedFiles)('%s', (file) => {
     });
     afterAll(() => world.close());
 
-    it.each(['second_copy', 'data_spread'])('causes the problem %s again', async (code) => {
-      const { subject, detail } = records('problem').find((problem) => problem.code === code);
+    it.each([
+      ['second_copy', 'projects/db.store', /store-db-1 on h3 .* store-db-1 on h1/],
+      ['data_spread', 'projects/files.wiki', /skein\.hosts: 'h1,h3'/],
+    ])('causes the problem %s', async (code, subject, text) => {
+      const detail = expect.stringMatching(text);
       expect(await world.problems(code)).toMatchObject([{ subject, detail }]);
     });
 
     it('gives each copy, project and user its place in a share', () => {
       const running = world.view.state.shareOf('h1').endpoints.filter(({ service }) => service);
-      const seconds = secondCopies(running);
       const lines = running.map((endpoint) => {
         const { service, host, user = 'root' } = endpoint;
-        return `${service} of ${user} on ${host} ${seconds.has(endpoint) ? 'is a second copy' : 'serves'}`;
+        return `${service} of ${user} on ${host} ${isSecondCopyItem(endpoint) ? 'is a second copy' : 'serves'}`;
       });
       expect(lines.toSorted()).toEqual([
         'db of root on h1 serves',
@@ -99,35 +106,9 @@ describe.each(recordedFiles)('%s', (file) => {
 
     it.each(['h1', 'h3'])('gives %s the endpoints that it has saved', (host) => {
       const byId = ({ endpoints }: Share) =>
-        Object.fromEntries(endpoints.map((item) => [item.id, item]));
+        Object.fromEntries(endpoints.map((item) => [item.id, withPlacement(item)]));
       expect(byId(world.view.state.shareOf(host))).toEqual(byId(savedShareOf(host)));
     });
-  });
-
-  it.each([
-    ['the first copy', 'h1', 'docker-standings', 'store', 'db'],
-    ['the second copy', 'h3', 'docker-standings', 'store', 'db'],
-    ['one spread copy', 'h1', 'docker-standings', 'wiki', 'files'],
-    ['the other spread copy', 'h3', 'docker-standings', 'wiki', 'files'],
-    ['the service that is apart', 'h3', 'podman-standings', 'blog', 'db'],
-    ['the rootless user', 'h3', 'podman-standings-1000', 'store-user-alice', 'db.store.user-alice'],
-  ])('keeps the standing of %s', (_, host, name, project, service) => {
-    const { id, networkId, container, labels } = endpointOf(host, project, service);
-    const { standing = [], own = [] } = Object.groupBy(Object.entries<string>(labels), ([key]) =>
-      standingLabels.includes(key) ? 'standing' : 'own',
-    );
-    const described = { service, labels: Object.fromEntries(own) };
-    const agent = agentWith(host, savedShareOf(host));
-    const decided = new ContainerStandings({ ...agent, file: noteOf(host, name) }).labelsOf({
-      ...described,
-      endpointId: id,
-      networkId,
-      containerId: container.id,
-      keepsData: true,
-      siblings: [described],
-    });
-    expect(standing).not.toEqual([]);
-    expect(decided).toEqual(Object.fromEntries(standing));
   });
 
   it('admits the rootless user', () => {
@@ -153,23 +134,6 @@ describe.each(recordedFiles)('%s', (file) => {
 
   describe.each(['docker', 'podman'])('for %s', (runtime) => {
     const networkId = idOfNetwork(`${runtime}-default`);
-
-    it('knows the replicas on other hosts', () => {
-      const note = noteOf('h1', `${runtime}-replicas`);
-      const replicas = new KnownReplicas({ ...agentWith('h1', savedShareOf('h1')), file: note });
-      expect(replicas.hostsOf('wiki-files-1', [idOfNetwork('projects')])).toEqual(['h3']);
-    });
-
-    it('does not repeat a refused start if the container has moved meanwhile', () => {
-      const note = noteOf('h2', `${runtime}-refusals`);
-      const [[containerId]] = note.read();
-      const name = `${runtime}-job`;
-      const moved: Json = { id: 'moved', networkId, host: 'h3', name, aliases: [] };
-      const agent = agentWith('h2', { hosts: [], networks: [], endpoints: [moved] });
-      const noteFile = (kind: string) => (kind === 'refusals' ? note : { read: () => undefined });
-      const refused = new RefusedStarts({ ...agent, noteFile });
-      expect(refused.obstacleOf(containerId, name, true)).toBe('it was started on h3 meanwhile');
-    });
 
     it('awaits the network of Compose after a boot', () => {
       const note = noteOf('h2', `${runtime}-networks`);

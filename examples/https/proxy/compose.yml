@@ -16,7 +16,7 @@ services:
       # Instead of Docker's socket. Mount the folder: the socket in it is replaced.
       - /run/skein/discovery:/discovery:ro
       - ./:/proxy:ro
-    labels: { skein.publish: '80,443' }
+    labels: { skein.publish: '80,443', skein.spread: 'true' }
     # SELinux would refuse the socket, and the files of this folder.
     security_opt: ['label=disable']
     restart: unless-stopped

@@ -37,7 +37,8 @@ export const monitoring: Step = {
   tidy: async (operator) => {
     const { hosts } = operator;
     await hosts.on('h1', `cd /root/observability; docker-compose down -v; docker rmi ${image}`);
-    for (const host of exporterHosts) await hosts.on(host, `docker rm -f orders-${host} plain`);
+    for (const host of exporterHosts)
+      await hosts.on(host, `docker rm -f orders-${host} plain-${host}`);
     await soon(() => operator.skein('network delete monitoring --yes'));
   },
 };
@@ -64,7 +65,7 @@ async function start(operator: Operator): Promise<void> {
       host,
       `docker run -d --init --name orders-${host} ${labelled} shop python3 -c '${exporter}'`,
     );
-    await operator.run(host, 'plain', '--network monitoring');
+    await operator.run(host, `plain-${host}`, '--network monitoring');
   }
   await guide.type(operator, 'h1', 'docker compose up -d');
 }

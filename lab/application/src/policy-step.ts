@@ -9,6 +9,8 @@ import { nameInSkein, networks, type Operator, type Step } from './step';
 
 const both = [networks.front, networks.back].map(nameInSkein);
 const [front = '', back = ''] = both;
+/** A list of rules shows `project=shop` in this form. */
+const ofShop = 'label:com.docker.compose.project=shop';
 const databaseOf = (operator: Operator): string => operator.containerOf('redis');
 
 async function setPolicy(operator: Operator, policy: string): Promise<void> {
@@ -60,7 +62,8 @@ export const policy: Step = {
       await operator.skein(`policy apply ${network} -f /root/${network}.yaml`);
     }
     const rules = [await rulesOf(operator, front), await rulesOf(operator, back)];
-    const wanted = 'service=nginx to service=web 8000, outside to service=nginx 80';
+    const [nginx, web] = ['nginx', 'web'].map((name) => `service=${name},${ofShop}`);
+    const wanted = `${nginx} to ${web} 8000, outside to ${nginx} 80`;
     demandEqual(`the rules of ${front}`, rules[0] ?? '', wanted);
     await setPolicy(operator, 'deny');
     await client.untilServed();
@@ -71,7 +74,7 @@ export const policy: Step = {
     demand(!(await reachesDatabase(operator)), 'nginx still reaches the database');
     const listed = await operator.skein(`flows ${front} --denied`);
     // A container that was connected by hand has no service in that network, so it is listed under its own name.
-    const row = new RegExp(`^nginx +${databaseOf(operator)} +6379/tcp .* denied$`, 'm');
+    const row = new RegExp(`^nginx\\.shop +${databaseOf(operator)} +6379/tcp .* denied$`, 'm');
     const attempt = row.exec(listed)?.[0];
     demand(attempt !== undefined, `the attempt is not among the denied flows: ${listed}`);
     return [

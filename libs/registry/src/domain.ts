@@ -44,6 +44,8 @@ import type { SendCommand } from './network-commands';
 import { DeclaredNetworks, type DeclaredNetworksOptions } from './networks/declared-networks';
 import { NetworkSettings } from './networks/network-settings';
 import { NetworkUpdates } from './networks/network-updates';
+import { Placements } from './placement/placements';
+import { ServiceMoves } from './placement/service-moves';
 import { PolicyService } from './policy/policies';
 import type { Fence, IdGenerator } from './ports';
 import { DnsRecords } from './records/dns-records';
@@ -183,7 +185,10 @@ export function domainOf(options: DomainOptions, fence: Fence) {
     time,
     fence,
   });
+  const placements = new Placements({ view, commands });
+  const moves = new ServiceMoves({ view, feeds, placements, send: commands.send, time, logger });
   const restore = new RestoreMerge({
+    moves,
     removal,
     hostKeys,
     stages,
@@ -210,12 +215,13 @@ export function domainOf(options: DomainOptions, fence: Fence) {
   });
   const ownEndpoints = new OwnEndpoints({
     view,
+    placements,
     attachments,
     release: addressRelease,
     send,
     time,
   });
-  const uses = new ReportedUses({ view, ownEndpoints, restore, send, time });
+  const uses = new ReportedUses({ view, ownEndpoints, placements, restore, send, time });
   const records = new PortRecords({ store, view, time, fence });
   const refusals = new PortRefusals({ store, fence, time });
   const portLabels = new PortLabels({ view, records, refusals, time, logger });
@@ -314,6 +320,7 @@ export function domainOf(options: DomainOptions, fence: Fence) {
     traffic: new TrafficQuery({ view, messenger, time }),
     queries: new Queries({ view, allowances, roster, feeds, time, leaseMs, registry, restore }),
     services,
+    moves,
     ports,
     portLabels,
     policies,
@@ -363,6 +370,7 @@ export function startDomain(domain: Domain): () => void {
     domain.allowances,
     domain.portLabels,
     domain.serviceUpkeep,
+    domain.moves,
     domain.declaredNetworks,
     domain.stages,
     domain.publicHosts,

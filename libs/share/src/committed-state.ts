@@ -55,8 +55,6 @@ export class CommittedState<Of extends Facts = Facts> {
     published: this.#services.published,
     network: (id) => this.#networkState(id),
   });
-  /** The networks in which this step has declared or withdrawn a service. */
-  readonly #redeclared = new Set<string>();
   /** States that may be empty at the end of this step, or have other peers. */
   readonly #left = { hosts: new Set<string>(), networks: new Set<string>() };
 
@@ -246,12 +244,11 @@ export class CommittedState<Of extends Facts = Facts> {
           if (change.kind === 'service') service.record = change.record ?? undefined;
           else service.published = change.record ?? undefined;
           this.#services[change.kind === 'service' ? 'changed' : 'portsChanged'](service);
-          this.#noteDeclared(service);
         }
       }
     }
     const { hosts, networks } = this.#left;
-    for (const id of new Set([...this.#services.settle(touched), ...this.#redeclared])) {
+    for (const id of this.#services.settle(touched)) {
       this.#refreshNetwork(id, touched);
       networks.add(id);
     }
@@ -263,7 +260,6 @@ export class CommittedState<Of extends Facts = Facts> {
     }
     for (const id of networks) if (this.#networks.get(id)?.isEmpty) this.#networks.delete(id);
     for (const id of hosts) if (this.#hosts.get(id)?.isEmpty) this.#hosts.delete(id);
-    this.#redeclared.clear();
     networks.clear();
     hosts.clear();
   }
@@ -276,14 +272,6 @@ export class CommittedState<Of extends Facts = Facts> {
     this.#refreshNetwork(id, touched);
     this.#services.networkChanged(id);
     this.#refreshPolicy(id, touched);
-  }
-
-  #noteDeclared({ networkId, name, record }: ServiceState<Of>): void {
-    const { declared } = this.#networkState(networkId);
-    const isDeclared = record !== undefined && record.isImplied !== true;
-    if (isDeclared === declared.has(name)) return;
-    declared[isDeclared ? 'add' : 'delete'](name);
-    this.#redeclared.add(networkId);
   }
 
   #refreshPolicy(id: string, touched?: TouchedByHost): void {

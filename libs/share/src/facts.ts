@@ -7,6 +7,7 @@ import type { Listings } from './discovery/listing';
 import type { sandboxSchema, subnetRecordSchema, unreadySchema } from './fields';
 import type { HostOptions } from './host-options';
 import type { PolicyRule } from './policy/policy';
+import type { Placement } from './services/placement-schema';
 import type { PublishedPort, SharedPort } from './services/published-port';
 import type { ServiceOptions } from './services/service-options';
 import type { Stamp } from './stamp';
@@ -45,6 +46,7 @@ export type PublicPaths = 'testing' | 'encrypted';
 /** A committed host. */
 export interface HostFact {
   readonly id: string;
+  readonly name?: string | undefined;
   readonly vtep: string;
   readonly underlayMtu: number;
   /** The paths to other hosts that carry less than its link. Absent: none. */
@@ -92,6 +94,8 @@ export interface EndpointFact {
   readonly mac: string;
   readonly sandbox?: SandboxFact | undefined;
   readonly engine?: 'docker' | undefined;
+  readonly container?: { readonly runtime: string } | undefined;
+  readonly placement?: Placement | undefined;
   readonly device?: Device | undefined;
   /** The families in which the container's default route uses this endpoint. */
   readonly defaultRoutes?: AddressFamily[] | undefined;

@@ -23,6 +23,8 @@ export const hostOptionsSchema = z.object({
   hostAccess: z.boolean().optional(),
   /** A container may ask for further source addresses with a label. */
   allowsAddressLabels: z.boolean().optional(),
+  /** Each service may run on all hosts, as with the label `skein.spread`. */
+  spread: z.boolean().optional(),
   /** Frames between hosts travel in WireGuard. */
   encrypted: z.boolean().default(false),
   /** What happens to a connection that no rule allows. `audit`: it is accepted and counted. */

@@ -1,4 +1,4 @@
-// Decides which hosts' container engines may use a network.
+// Decides which hosts' container engines may use a network, and which may run a service.
 
 import type { HostFact, NetworkFact } from './facts';
 import { hostLabel, isTrustedKey } from './host-labels';
@@ -25,6 +25,13 @@ export function demandedKeysOf(network: Network): string[] {
 /** Whether the host has the trusted labels that the network demands. Only those protect it. */
 export function isTrusted(network: Network, host: Host): boolean {
   return termsOf(network).every((term) => !isTrustedKey(term) || matches(term, host));
+}
+
+/** Takes the value of the label `skein.hosts`: the names of hosts, or a selector. */
+export function isAdmittedBy(hosts: string, host: Host & Pick<HostFact, 'id' | 'name'>): boolean {
+  const names = hosts.toLowerCase().split(/[\s,]+/);
+  const isNamed = [host.id, host.name].some((own) => own && names.includes(own.toLowerCase()));
+  return isNamed || isChosen({ labels: { [hostsLabel]: hosts } }, host);
 }
 
 function termsOf({ labels }: Network): string[] {

@@ -11,7 +11,11 @@ export {
   type ServiceBackend,
 } from './services/backends';
 export * from './services/compose-labels';
-export * from './services/copies';
+export * from './services/claims';
+export * from './services/name-owners';
+export * from './services/placement';
+export * from './services/placement-schema';
+export * from './services/stored-placement';
 export * from './services/projects';
 export { acceptedPorts, lackedForPorts, selects } from './services/entry-hosts';
 export * from './services/ignored-options';
@@ -39,6 +43,7 @@ export * from './host-options';
 export * from './host-selector';
 export {
   containerNameOf,
+  keptEndpoint,
   sharedEndpoint,
   shownNameOf,
   sharedNamesOf,

@@ -18,7 +18,7 @@ import {
 } from './fields';
 import { sharedOptionsShape } from './host-options';
 import { policyRuleSchema } from './policy/policy';
-import { copySchema } from './services/copies';
+import { placementSchema } from './services/placement-schema';
 import { sharedPortSchema } from './services/published-port';
 import { serviceOptionsSchema } from './services/service-options';
 import { stampSchema } from './stamp';
@@ -71,8 +71,6 @@ export const shareNetworkSchema = z.object({
   deviceHosts: z.array(deviceHostSchema.loose()).optional(),
   /** Its hosts whose traffic is drained. */
   drainedHosts: z.array(idSchema).optional(),
-  /** A declared service may be spread over hosts although it keeps data. */
-  declaredServices: z.array(z.string()).optional(),
   /** Only with `discovery`: the name under which an engine has declared it. */
   engineName: z.string().optional(),
 });
@@ -96,18 +94,20 @@ export const shareEndpointSchema = z.object({
    * it is no backend.
    */
   oneOffOf: endpointNameSchema.optional(),
+  /** The name of its container, if another endpoint holds that name. It is an alias then. */
+  sharedName: z.string().optional(),
   /** The hostname that its user has chosen. */
   hostname: z.string().optional(),
   /** Its Compose project or Swarm stack. */
   project: z.string().optional(),
-  /** The name of its service within the project, if the service has another in the network. */
+  /** The name of its service within the project, if the service's record has another. */
   plainName: z.string().optional(),
-  copy: copySchema.optional(),
-  /** Only for a rootless container: its user, and the short names that no other owner has. */
+  /** Read it with `placementOfItem`. */
+  placement: placementSchema.optional(),
+  /** 0.8.0 tells a second copy by the turn 0. */
+  copy: z.object({ of: z.string(), turn: z.int() }).optional(),
+  /** Only for a rootless container. */
   user: z.string().optional(),
-  shortNames: z.array(z.string()).optional(),
-  /** The services that it must not reach, named as in `copy`. */
-  withheld: z.array(z.string()).optional(),
   /** A label asks that even the name of its container resolves to a service address. */
   wantsAddress: z.literal(true).optional(),
   addresses: z.array(cidrSchema),

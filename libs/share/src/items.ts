@@ -13,10 +13,11 @@ import type {
 import { withLabels } from './overlay/given-names';
 import { sharedOptionsOf } from './host-options';
 import { isOneOff } from './services/compose-labels';
-import { copyOf, withheldOf } from './services/copies';
+import { claimedName } from './services/placement';
 import { addressWishOf } from './services/address-rule';
 import { plainNameOf, projectNameOf, serviceNameOf } from './services/projects';
-import { userFieldsOf } from './services/users';
+import { userLabel } from './services/service-labels';
+import { placementOf } from './services/stored-placement';
 import { networkSizes } from './mtu';
 import { sharedEncryption } from './tunnel/tunnel';
 import { hostnameOf } from './services/member-names';
@@ -88,11 +89,8 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
   const given: SharedEndpoint = { id, networkId, host, name, aliases, addresses, mac };
   if (service !== undefined) given[isOneOff(endpoint) ? 'oneOffOf' : 'service'] = service;
   const item = withLabels(given);
-  const hostname = hostnameOf(endpoint);
-  if (hostname !== undefined) item.hostname = hostname;
-  Object.assign(item, standingOf(endpoint));
-  const withheld = withheldOf(endpoint);
-  if (withheld !== undefined) item.withheld = withheld;
+  if (shared?.name !== undefined) item.sharedName = shared.name;
+  Object.assign(item, identityOf(endpoint));
   if (addressWishOf(endpoint.labels, name) === true) item.wantsAddress = true;
   if (endpoint.use !== undefined) item.use = endpoint.use;
   if (endpoint.device !== undefined) item.device = endpoint.device;
@@ -113,17 +111,21 @@ export function sharedEndpoint(endpoint: EndpointFact, hostId: string): SharedEn
 }
 
 /** Returns the fields that tell whose service the endpoint belongs to. */
-function standingOf(
+function identityOf(
   endpoint: EndpointFact,
-): Pick<SharedEndpoint, 'project' | 'plainName' | 'copy' | 'user' | 'shortNames'> {
+): Pick<SharedEndpoint, 'hostname' | 'project' | 'plainName' | 'placement' | 'copy' | 'user'> {
+  const hostname = hostnameOf(endpoint);
   const project = projectNameOf(endpoint);
   const plainName = plainNameOf(endpoint);
-  const copy = copyOf(endpoint);
+  const placement = placementOf(endpoint);
+  const user = endpoint.labels?.[userLabel];
   return {
+    ...(hostname !== undefined && { hostname }),
     ...(project !== undefined && { project }),
     ...(plainName !== serviceNameOf(endpoint) && { plainName }),
-    ...(copy && { copy }),
-    ...userFieldsOf(endpoint),
+    ...(placement && { placement }),
+    ...(placement?.belongsTo && { copy: { of: claimedName(placement), turn: 0 } }),
+    ...(user !== undefined && { user }),
   };
 }
 
@@ -139,7 +141,7 @@ export function keptEndpoint(endpoint: EndpointFact): SharedEndpoint {
   const held =
     endpoint.keptAs === 'spare'
       ? { isSpare: true as const }
-      : { lastNames, ...standingOf(endpoint) };
+      : { lastNames, ...identityOf(endpoint) };
   return { ...item, isKept: true, ...held, ...allowed, ...(use && { use }) };
 }
 

@@ -38,8 +38,6 @@ export class NetworkState<Of extends Facts = Facts> {
   readonly holders = new Map<string, string>();
   /** By name. */
   readonly services = new Map<string, ServiceState<Of>>();
-  /** The names of those that an operator has declared. */
-  readonly declared = new Set<string>();
   readonly policy = new PolicyState();
   readonly records = new RecordState();
   readonly hosts = new NetworkHosts();
@@ -108,8 +106,6 @@ export class NetworkState<Of extends Facts = Facts> {
     if (this.shared && this.devices.size > 0)
       this.shared.deviceHosts = deviceHostsOf(this.devices.values());
     if (this.shared && this.#floating.size > 0) this.shared.hasFloatingAddresses = true;
-    if (this.shared && this.declared.size > 0)
-      this.shared.declaredServices = [...this.declared].sort();
     const engineName = this.record?.discovery && this.record.labels?.[dockerNetworkLabel];
     if (this.shared && typeof engineName === 'string') this.shared.engineName = engineName;
     if (this.shared && this.record?.egressRoutes !== undefined)

@@ -134,6 +134,7 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
           .filter(({ check }) => check === 'network spread-default')
           // The comparison has asked for missing names, and given unusable ones.
           .filter(({ problem }) => problem !== 'name_not_found' && problem !== 'name_unusable');
+      await stack().stack.skein('network update spread-default --spread');
       await inSkein.compose('h1', 'up', '-d', 'kafka');
       await eventually(async () => {
         const { body } = await stack().stack.call(

@@ -64,24 +64,19 @@ describeWherePossible(lacking, 'a rootless user', () => {
     );
   });
 
-  it("cannot take root's name, and loses a short name to root for good", async () => {
-    expect(await refused('alice', `${run('proxy')} || { podman rm proxy; false; }`)).toContain(
-      'Somebody else has the name proxy',
-    );
+  it("cannot take root's name, and has short names only for itself", async () => {
+    await alice(run('proxy'));
     await alice(run('api', '--network-alias example.com --network-alias proxy'));
-    expect(await world.visit('api')).toBe('rootless-api');
+    expect(await world.visit('api.user-alice')).toBe('rootless-api');
+    expect(await alice('podman exec app timeout 3 wget -qO- api')).toBe('rootless-api');
+    expect(await world.visit('api')).toBe('none');
     expect(await world.visit('proxy')).toBe('proxy');
     expect(await world.visit('example.com')).toBe('none');
     await world.on('h1', `docker run -d --name api --network web ${webServer('root-api')}`);
     await soon(async () => expect(await world.visit('api')).toBe('root-api'));
-    await soon(async () =>
-      expect(await world.on('h1', 'skein endpoint show web api.user-alice --json')).not.toMatch(
-        /short-names": "api/,
-      ),
-    );
     await world.on('h1', 'docker rm -f api');
     expect(await world.visit('api.user-alice')).toBe('rootless-api');
-    await alice('podman rm -f api');
+    await alice('podman rm -f api proxy');
   });
 
   it('cannot choose an address, or send from that of another container', async () => {
@@ -121,7 +116,7 @@ describeWherePossible(lacking, 'a rootless user', () => {
     );
     await world.on('h2', `docker run -d --name beside --network web ${webServer('beside')}`);
     expect(await world.visit('beside')).toBe('beside');
-    expect(await world.visit('app')).toBe('rootless-app');
+    expect(await world.visit('app.user-alice')).toBe('rootless-app');
     expect(await world.faultsOf('h2')).toBe('[]');
   });
 

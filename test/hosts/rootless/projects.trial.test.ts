@@ -61,7 +61,7 @@ describeWherePossible(lacking, 'rootless projects', () => {
       );
     }
     await expectProjectsServe();
-    expect(await world.visit('app')).toBe('alice-app');
+    expect(await world.visit('app')).toBe('none');
     expect(await fromApp('bob', 'h1', 'db.shop.user-alice')).toBe('none');
     expect(await fromApp('alice', 'h2', 'proxy')).toBe('none');
   });
@@ -69,12 +69,12 @@ describeWherePossible(lacking, 'rootless projects', () => {
   it('show the real address of the client, leave -p to Podman, and survive a reload', async () => {
     await alice(`podman run -d --name log --network web -p 8080:80 --stop-signal KILL busybox \
       sh -c 'echo log >index.html; exec httpd -fv'`);
-    expect(await world.visit('log')).toBe('log');
+    expect(await world.visit('log.user-alice')).toBe('log');
     const proxy = await world.on('h1', 'docker exec proxy hostname -i');
     expect(await alice('podman logs log 2>&1')).toContain(proxy);
     expect(await world.on('h1', `busybox wget -qO- ${addressOf('h2')}:8080`)).toBe('log');
     await alice('podman network reload log');
-    expect(await world.visit('log')).toBe('log');
+    expect(await world.visit('log.user-alice')).toBe('log');
     await alice('podman rm -f log');
   });
 
@@ -84,7 +84,7 @@ describeWherePossible(lacking, 'rootless projects', () => {
       mkdir -p .config/containers/systemd; echo '${quadlet}' >.config/containers/systemd/wiki.container
       systemctl --user daemon-reload; systemctl --user start wiki`);
     for (const name of ['blog', 'own', 'wiki'])
-      await soon(async () => expect(await world.visit(name)).toBe(name));
+      await soon(async () => expect(await world.visit(`${name}.user-alice`)).toBe(name));
     await alice('podman pod rm -f -t 0 blog; podman rm -f own');
   });
 
@@ -107,7 +107,7 @@ describeWherePossible(lacking, 'rootless projects', () => {
     const starting = alice(`podman run -d --name late --network web ${webServer('late')}`);
     await world.on('h2', 'sleep 2; systemctl start skein-agent');
     await starting;
-    expect(await world.visit('late')).toBe('late');
+    expect(await world.visit('late.user-alice')).toBe('late');
     await expectProjectsServe();
   });
 

@@ -136,22 +136,22 @@ describeWherePossible(
 
     it('is the same cluster after the upgrade', expectSameCluster);
 
-    it('keeps the copies of projects as they were through a restart, and lists them', async () => {
+    it('lists the second copy, and keeps each service on its hosts through a restart', async () => {
+      await soon(async () => expect(await problemCodes()).toContain('second_copy'));
       await features.projects.restart();
       await soon(() => features.projects.expectServed());
-      await soon(async () => {
-        expect(await problemCodes()).toEqual(
-          expect.arrayContaining(['second_copy', 'data_spread']),
-        );
-      });
     });
 
-    it('keeps a service spread that is deployed with the label, as the changelog says', async () => {
-      for (const host of ['h1', 'h4'] as const) {
-        await features.projects.deployFiles(host, 'skein.spread: "true"');
-        await soon(() => features.projects.expectServed());
+    it('lets Compose replace a service that is spread, and advises the label', async () => {
+      const notes = () => world.on('h1', 'skein doctor --all || true');
+      expect(await notes()).toContain("skein.hosts: 'h1,h4'");
+      for (const labels of ['version: two', 'skein.hosts: "h1,h4"']) {
+        for (const host of ['h1', 'h4'] as const) {
+          await features.projects.deployFiles(host, labels);
+          await soon(() => features.projects.expectServed());
+        }
       }
-      await soon(async () => expect(await problemCodes()).not.toContain('data_spread'));
+      expect(await notes()).not.toContain('files.wiki');
     });
 
     it(

@@ -45,13 +45,16 @@ export class Projects {
       expect({ name, pages: await this.#pagesOf(name) }).toEqual({ name, pages });
   }
 
-  /** The second copy comes first, and starts while the first one is stopped. */
+  /** The second copy must not start, even while the first one is stopped. */
   async restart(): Promise<void> {
     const { hosts, first, second } = this;
     await hosts.on(first, 'docker stop store-db-1 wiki-files-1');
+    await expect(hosts.on(second, 'docker restart store-db-1')).rejects.toThrow(
+      `db.store is on ${first}`,
+    );
     await hosts.on(
       second,
-      `docker restart store-db-1 wiki-files-1; podman restart blog_db_1
+      `docker restart wiki-files-1; podman restart blog_db_1
        ${commandOf('rootless', 'restart store_db_1')}`,
     );
     await hosts.on(first, 'docker start store-db-1 wiki-files-1');

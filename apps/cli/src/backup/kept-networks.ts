@@ -32,6 +32,7 @@ const openingOptions = {
   outbound: 'outbound',
   hostAccess: 'host-access',
   allowsAddressLabels: 'allows-address-labels',
+  spread: 'spread',
   discovery: 'discovery',
 } as const;
 

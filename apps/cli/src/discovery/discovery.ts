@@ -23,7 +23,7 @@ const explanations: Readonly<Record<LeftOutReason, string>> = {
     "its labels are not known; only Docker, and Podman with its API's socket, tell them",
   too_large: `its labels, exposed ports and named variables exceed ${maxListingBytes / 1_024} KiB`,
   one_off: "it is a container of 'compose run'",
-  second_copy: "it is a second copy of a service that keeps data; see 'skein doctor'",
+  second_copy: "it is a second copy of its service; see 'skein doctor'",
   duplicate_id: 'a container on another host has the same id; create one of them again',
 };
 

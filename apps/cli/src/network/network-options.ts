@@ -60,6 +60,11 @@ export const networkOptions: Record<keyof HostOptions, NetworkOption> = {
     help: 'let containers ask for further addresses with the label skein.allow-address',
     effect: 'opens',
   },
+  spread: {
+    flag: 'spread',
+    help: 'let each service run on all hosts, as the label skein.spread does',
+    effect: 'opens',
+  },
   policy: {
     flag: 'policy',
     help: 'accept, count or refuse the connections that no rule allows',

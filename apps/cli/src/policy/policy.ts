@@ -6,6 +6,7 @@ import { isDeviceKey, policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { downHostAdvice } from '../output/network-hosts';
 import { coverageNotes, flowTable } from './flows';
+import { withProjects } from './rule-projects';
 import { invalidOption } from '../framework/invalid-field';
 import { causeText, warn } from '../output/texts';
 
@@ -43,7 +44,8 @@ export async function exportRules({ api, out }: Session, network: string) {
 
 export async function allow(session: Session, network: string, options: AllowOptions) {
   const { name, from, to, port: ports, ...query } = options;
-  const body = { name, from: only('from', from), to: only('to', to), ports };
+  const sides = { from: only('from', from), to: only('to', to) };
+  const body = { name, ...(await withProjects(session, network, sides)), ports };
   await show(session, options, session.api.post(`${route}/rules`, body, { network, ...query }));
 }
 

@@ -54,6 +54,12 @@ export function registerServiceCommands(program: SkeinCommand): void {
       'skein service update web api --check http:8000/health,interval=2s',
     )
     .runs(load, 'update');
+  service
+    .command('move <network> <service> <host>')
+    .description('give a service to another host, without its data')
+    .yesOption()
+    .examples('skein service move shop-default db h2')
+    .runs(() => import('./move'), 'move');
   const loadPorts = () => import('./service-ports');
   service
     .command('publish <network> <service> <ports...>')

@@ -174,6 +174,7 @@ describe('route table', () => {
 
       'POST /v1/networks/{network}/services',
       'POST /v1/networks/{network}/services/{service}/ports',
+      'POST /v1/networks/{network}/services/{service}:move',
       'POST /v1/networks/{network}/subnets',
       'POST /v1/tokens',
     ]);

@@ -6,6 +6,7 @@ import {
   getServiceContract,
   keys,
   listServicesContract,
+  moveServiceContract,
   serviceChangeSchema,
   serviceViewSchema,
   storedServiceSchema,
@@ -43,6 +44,8 @@ const serviceExample = {
 const serviceBody = declareServiceContract.request
   .omit({ network: true })
   .partial({ labels: true });
+
+const moveBody = moveServiceContract.request.pick({ host: true, dryRun: true });
 
 const deleteQuery = z.strictObject({
   keepBackends: queryFlag(
@@ -133,6 +136,34 @@ export class ServicesController {
     { ask }: RouteContext,
   ) {
     return ask(updateServiceContract, { ...params, change: body, ...precondition });
+  }
+
+  @Route('POST', '/v1/networks/{network}/services/{service}:move', {
+    summary: 'Gives a service to another host.',
+    description:
+      'Gives a service to another host, where its containers may then start. Those on other hosts get no clients, and do not ' +
+      'start again. No data moves. `service` may have its project, as in `db.shop`, or be the name of a container of `docker run`.',
+    role: 'operator',
+    body: moveBody,
+    needsBody: true,
+    bodyExample: { host: 'h2' },
+    returns: 'The networks in which the service has moved, and its former copies.',
+    reply: moveServiceContract.reply,
+    example: {
+      service: 'db.shop',
+      host: 'h2',
+      networks: ['shop-default'],
+      formerCopies: [{ name: 'shop-db-1', host: 'h1' }],
+      revision: 21,
+    },
+    errors: ['host_not_found'],
+    resume: (earlier) => earlier.run(),
+  })
+  moveService(
+    { params, body }: InNetwork<'service'> & Body<typeof moveBody>,
+    { ask }: RouteContext,
+  ) {
+    return ask(moveServiceContract, { ...params, ...body });
   }
 
   @Route('DELETE', '/v1/networks/{network}/services/{service}', {

@@ -107,7 +107,8 @@ export class FlowPeers {
   }
 
   #hold(text: string, endpoint: ShareEndpoint): void {
-    const { name, service = endpoint.oneOffOf } = givenNames(endpoint);
+    const { name: ownName, service = endpoint.oneOffOf } = givenNames(endpoint);
+    const name = endpoint.sharedName ?? ownName;
     const isLocal = endpoint.host === this.hostId;
     const held = this.#held.get(text);
     const known = held?.endpointId === endpoint.id ? held.peer : undefined;

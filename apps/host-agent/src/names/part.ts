@@ -18,7 +18,7 @@ export function namesPart(
   let cancel: (() => void) | undefined;
   const tellStopped = (): void => {
     cancel = undefined;
-    names.keepStopped(stoppedContainers(committed.share, (id) => !!current.endpoint(id)));
+    names.keepStopped(stoppedContainers(committed.share, current));
   };
   return {
     names,

@@ -20,7 +20,8 @@ export function ownContainers({ networks, endpoints }: Share, hostId: string): O
   return endpoints.flatMap((endpoint) => {
     const { sandbox, networkId, unready } = endpoint;
     if (sandbox === undefined || unready === 'stopping' || unready === 'stopped') return [];
-    const { name, service = name } = givenNames(endpoint);
+    const name = endpoint.sharedName ?? givenNames(endpoint).name;
+    const { service = name } = givenNames(endpoint);
     const { name: network = networkId, internal: isInternal = false } = byId.get(networkId) ?? {};
     const subject = { network, name: service };
     return { endpoint, netns: sandbox.netns, place: `${name} on ${hostId}`, isInternal, subject };

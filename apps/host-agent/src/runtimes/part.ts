@@ -4,8 +4,8 @@
 import { join } from 'node:path';
 import type { Agent, HostState } from '@skein/agent';
 import { NameserversFile, type NameFeed } from '@skein/resolver';
-import { CallFolder, CniPlugin, ContainerStandings, DefaultRoutes } from '@skein/runtimes';
-import { DisabledIpv6, DockerBridge, Enrolment, isOfNetavark, noteFile } from '@skein/runtimes';
+import { CallFolder, CniPlugin, DefaultRoutes } from '@skein/runtimes';
+import { DisabledIpv6, DockerBridge, Enrolment, isOfNetavark } from '@skein/runtimes';
 import { PodmanLink, PodmanPlugin, runCheck, Runtimes, ServiceChecks } from '@skein/runtimes';
 import { StartRouter, SystemBridgeLinks, systemDockerPlugin } from '@skein/runtimes';
 import type { DockerPlugin, RuntimeAnswers, SwarmWatch } from '@skein/runtimes';
@@ -74,16 +74,12 @@ export function scriptParts(
   { enrolment, names }: { enrolment: Enrolment; names: NameFeed },
 ): { parts: HostPart[]; podman: RuntimeAnswers } {
   const ofHost = { hostId, endpoints, time, logger };
-  const file = noteFile(stateDir, 'podman-standings', logger);
-  const standings = new ContainerStandings({ hostId, endpoints, file, time });
-  const link = socket
-    ? new PodmanLink({ ...ofHost, socket, stateDir, names, standings })
-    : undefined;
+  const link = socket ? new PodmanLink({ ...ofHost, socket, stateDir, names }) : undefined;
   if (path === undefined) return { parts: link ? [link] : [], podman: link ?? { down: [] } };
 
   const nameservers = new NameserversFile(resolvConf);
   const searchDomains = (): readonly string[] => nameservers.searchDomains();
-  const cni = new CniPlugin({ ...ofHost, podman: link, standings, searchDomains });
+  const cni = new CniPlugin({ ...ofHost, podman: link, searchDomains });
   const hasSocket = link !== undefined;
   const plugin = new PodmanPlugin({ ...ofHost, bootId, stateDir, hasSocket, enrolment, cni });
   const folder = new CallFolder({

@@ -19,6 +19,7 @@ import {
   publishPortsContract,
   unpublishPortsContract,
   updateServiceContract,
+  moveServiceContract,
   withdrawServiceContract,
   openForwardContract,
   type ParsedRequestOf,
@@ -124,6 +125,11 @@ export class RegistryEndpointsController {
   @Serve(changePolicyContract, { role: 'active' })
   changePolicy(request: ParsedRequestOf<typeof changePolicyContract>, context: RequestContext) {
     return this.current.domain.policies.change(request, context);
+  }
+
+  @Serve(moveServiceContract, { role: 'active' })
+  move(request: ParsedRequestOf<typeof moveServiceContract>, context: RequestContext) {
+    return this.current.domain.moves.move(request, context);
   }
 
   @Serve(withdrawServiceContract, { role: 'active' })

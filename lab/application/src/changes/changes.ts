@@ -100,6 +100,7 @@ const changes: readonly Change[] = [
   }),
   ofService((service, { world }) => {
     service.version = world.lastVersion += 1;
+    service.hasMoved = true;
     return `moves to ${(service.place = service.place === 'h1' ? 'h2' : 'h1')}`;
   }),
   ofService(

@@ -20,6 +20,8 @@ export interface Service {
   port?: number | undefined;
   /** The service `NAME-guest` runs in its network namespace, and listens on port 81. */
   hasGuest: boolean;
+  /** Both hosts deploy a move at the same time, so the service's label must admit both. */
+  hasMoved?: true;
 }
 
 export interface Project {
@@ -78,12 +80,12 @@ export function composeFileOf(project: Project, { runtime, image, place }: FileO
   if (own.length === 0) return '';
   const common = { image, stop_signal: 'SIGKILL', restart: 'always' };
   const services = own.flatMap((service) => {
-    const { name, replicas, version, port, hasGuest } = service;
+    const { name, replicas, version, port, hasGuest, hasMoved } = service;
     const identity = identityOf(project, service);
     const main = {
       ...common,
       command: ['sh', '-c', serve(identity)],
-      labels: { version: String(version) },
+      labels: { version: String(version), ...(hasMoved && { 'skein.hosts': places.join() }) },
       networks: Object.fromEntries(
         Object.entries(service.networks).map(([key, aliases]) => [key, { aliases }]),
       ),

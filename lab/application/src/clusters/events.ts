@@ -132,7 +132,8 @@ export const secondCopy: ClusterEvent = {
       host,
       `for name in ${names.join(' ')}; do
          docker run -d --name copy-$name --network ${files.name}_default --network-alias $name \
-           --label com.docker.compose.service=$name --health-cmd false --health-interval 1h \
+           --label com.docker.compose.project=${files.name} --label com.docker.compose.service=$name \
+           --label skein.spread=true --health-cmd false --health-interval 1h \
            clusters sleep infinity
        done`,
     );

@@ -11,7 +11,11 @@ httpd -f -h /www & trap "kill $!; sleep 3; exit" TERM; wait`;
 
 const project = (answer: string): string => `
 services:
-  web: { image: busybox, command: sh /srv/server ${answer}, volumes: ["/srv:/srv"] }
+  web:
+    image: busybox
+    command: sh /srv/server ${answer}
+    volumes: ["/srv:/srv"]
+    labels: { skein.hosts: "h2,h3" }
 networks:
   default: { name: clear, external: true }`;
 

@@ -215,12 +215,9 @@ export class DockerCluster {
       );
       return stock.length > spares;
     });
-    const down = engine.containers
-      .filter(
-        ({ isWanted, run, error }) =>
-          isWanted && !run && !/address_taken|pool_exhausted/.test(error),
-      )
-      .filter((container) => !this.checkers.moves.mayHaveMoved(container));
+    const down = engine.containers.filter(
+      ({ isWanted, run, error }) => isWanted && !run && !/address_taken|pool_exhausted/.test(error),
+    );
     return [
       ...without(running, attached).map((text) => `the store lacks ${text}`),
       ...without(attached, running).map((text) => `${id} does not run ${text}`),

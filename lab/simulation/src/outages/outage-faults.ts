@@ -6,16 +6,14 @@ import {
   createEndpointsContract,
   deleteEndpointContract,
   drainHostContract,
-  keys,
   removeHostContract,
-  restoredMark,
-  stateRoot,
   type KeyValue,
 } from '@skein/contracts';
 import { Faults, type FaultConditions } from '../faults';
 import { calmNetwork } from '../network';
 import { bare } from '../system/committed';
 import { natsName } from '../system/simulated-nats';
+import { backUp, restore } from './backups';
 import type { DockerCluster } from './docker-cluster';
 import type { DockerHost } from './docker/docker-host';
 
@@ -205,44 +203,13 @@ export class OutageFaults extends Faults<OutageFaultKind> {
     await operator.messenger.request(deleteEndpointContract, { network, endpoint: name });
   }
 
-  /** The first time, it only takes the backup. Like `cluster restore`, it replaces the keys and marks the store, at a later revision. */
+  /** The first time, it only takes the backup. */
   private async restore(): Promise<void> {
-    const { store, services, operator, simulation, nats } = this.world;
-    const isState = ({ key, lease }: KeyValue): boolean =>
-      lease === undefined && !key.startsWith(keys.actors);
+    const { store, nats } = this.world;
     if (!store.hasLeader || nats.isDown) return;
     const { backup } = this;
-    this.backup = backup ? undefined : store.read(stateRoot).kvs.filter(isState);
-    if (backup === undefined) return;
-    for (const service of services) service.crash();
-    try {
-      await elapsed(operator.place.time, 1_000);
-      const { kvs, revision } = store.read(stateRoot);
-      const wanted = new Map(backup.map(({ key, value }) => [key, value]));
-      wanted.delete(keys.restored);
-      const gone = kvs.filter(
-        (kv) => isState(kv) && !wanted.has(kv.key) && kv.key !== keys.restored,
-      );
-      const { succeeded } = await operator.store.txn({
-        compare: [
-          {
-            key: stateRoot,
-            prefix: true,
-            target: 'modRevision',
-            operator: '<',
-            value: revision + 1,
-          },
-        ],
-        success: [
-          ...gone.map(({ key }) => ({ type: 'delete', key }) as const),
-          ...[...wanted].map(([key, value]) => ({ type: 'put', key, value }) as const),
-          ...restoredMark.failure,
-        ],
-      });
-      simulation.record(`the backup is restored: ${succeeded}`);
-    } finally {
-      if (!nats.isDown) for (const service of services) service.start();
-    }
+    this.backup = backup ? undefined : backUp(this.world);
+    if (backup !== undefined) await restore(this.world, backup);
   }
 
   /** Ends all faults and starts everything that is down. */

@@ -1,12 +1,13 @@
 // Ordinary sequences on a cluster with one manager, in which containers once lost their network.
 
 import { beforeEach, expect, it, jest } from '@jest/globals';
-import { drainHostContract, updateNetworkContract } from '@skein/contracts';
+import { drainHostContract, moveServiceContract, updateNetworkContract } from '@skein/contracts';
 import { bare } from '../system/committed';
 import { lostBetween, pluggedOn } from '../system/reach';
 import { natsName } from '../system/simulated-nats';
 import { addressesOf, type Container } from './docker/container';
 import type { DockerHost } from './docker/docker-host';
+import { backUp, restore } from './backups';
 import { Scenario } from './scenario';
 
 let cluster: Scenario;
@@ -145,20 +146,22 @@ it('names a container whose first start has failed, and leaves its start to its 
 });
 
 it('starts a replica after a drain, but no container that has moved to another host', async () => {
+  const ofShop = { name: 'pg', project: 'shop', service: 'pg' };
   await cluster.run(cluster.host('h1'), { name: 'web' });
   const web = await cluster.run(worker, { name: 'web' });
+  const pg = await cluster.run(worker, ofShop);
   await cluster.ask(drainHostContract, { host: worker.id, isDraining: true });
   await cluster.wait();
-  for (const container of [db, web]) await cluster.finish(worker.engine.crash(container));
-  await cluster.finish(worker.engine.stop(db));
+  for (const container of [pg, web]) await cluster.finish(worker.engine.crash(container));
   await cluster.wait();
   worker.killAgent();
-  await cluster.run(cluster.host('h1'), { name: 'db' });
+  await cluster.ask(moveServiceContract, { network: 'n1', service: 'pg', host: 'h1' });
+  await cluster.run(cluster.host('h1'), ofShop);
   await cluster.ask(drainHostContract, { host: worker.id, isDraining: false });
   worker.startAgent();
   await cluster.wait();
-  expect([web.run !== undefined, db.run]).toEqual([true, undefined]);
-  expect(worker.runtimes.problems()).toMatchObject([{ code: 'start_failed', containers: ['db'] }]);
+  expect([web.run !== undefined, pg.run]).toEqual([true, undefined]);
+  expect(worker.runtimes.problems()).toMatchObject([{ code: 'start_failed', containers: ['pg'] }]);
 });
 
 it('starts a replica whose namesake on another host was stopped at the refusal', async () => {
@@ -368,4 +371,21 @@ it('still reaches a restarted container when it learns late of the grant of its 
     await cluster.wait(100);
     expect(unreachable()).toEqual([]);
   }
+});
+
+it('keeps the network of a container whose fixed MAC a restored store gives to its predecessor', async () => {
+  const spec = { name: 'licensed', mac: '02:00:00:00:02:99' };
+  const former = await cluster.run(worker, spec);
+  await cluster.wait();
+  const backup = backUp(cluster);
+  // The successor starts on a spare, so the host keeps the addresses of both.
+  await cluster.ask(updateNetworkContract, { network: 'n1', change: { spares: 2 } });
+  await cluster.wait();
+  await cluster.finish(worker.engine.stop(former));
+  const next = await cluster.run(worker, { ...spec, name: 'successor' });
+  await cluster.wait();
+  await cluster.finish(restore(cluster, backup));
+  await cluster.converge();
+  await cluster.wait();
+  expect(cluster.committed.state.holderOf('n1', next.spec.name)?.mac).toBe(spec.mac);
 });

@@ -1,7 +1,7 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { projectNameOf, serviceLabelsOf, serviceNameOf, serviceNamesOf } from '@skein/share';
+import { bearerOf, projectNameOf, serviceNameOf, serviceNamesOf } from '@skein/share';
 import type { NameBearer } from '@skein/share';
 import {
   namedRecordOf,
@@ -247,10 +247,9 @@ const noNames: readonly string[] = [];
 function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   const joined = serviceNamesOf(record);
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
-  const { host, unready, labels } = record;
   const project = projectNameOf(record);
   const own = project === undefined ? undefined : { service: serviceNameOf(record), project };
-  return { host, unready, labels: serviceLabelsOf(labels), names: namesOf(record), services, own };
+  return { ...bearerOf(record), names: namesOf(record), services, own };
 }
 
 function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {

@@ -20,6 +20,7 @@ import { isFault, type Part } from './part';
 import { StatementExchange } from './peers/statement-exchange';
 import type { AgentPorts } from './ports';
 import { SavedStart } from './saved/saved-start';
+import { keyOf } from './share/current-share';
 import { stoppedItem } from './share/own-endpoint';
 import { AgentSteps } from './steps';
 
@@ -165,7 +166,7 @@ export class Agent {
   async reportEndpoints(page: PageRequest): Promise<ReturnType<HostState['ledger']['report']>> {
     const { hostId, own, ledger } = this.state;
     await this.#savedStart.now();
-    const stopped = own.idle.map((use) => stoppedItem(use, hostId));
+    const stopped = own.idle.map((use) => stoppedItem(use, hostId, own.stored(keyOf(use))));
     return ledger.report(page, stopped);
   }
 
@@ -217,7 +218,6 @@ export class Agent {
         return this.#steps.add(event);
       case 'hostsLost':
         this.reconciler.lostHosts = event.hosts;
-        this.endpoints.lostHosts = event.hosts;
         return mailbox.post({ kind: 'program', isWhole: true });
       case 'membersChanged':
         return this.heartbeats.expectNews();

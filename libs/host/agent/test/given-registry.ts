@@ -53,6 +53,7 @@ export function withGivenRegistry(given: GivenRegistry): {
         return share() as Share;
       },
       endpoint: nothing,
+      newlyKept: [],
     },
     status: {
       get faults() {

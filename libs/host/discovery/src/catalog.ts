@@ -7,6 +7,7 @@ import type {
   ShareEndpoint,
   ShareNetwork,
 } from '@skein/contracts';
+import { isSecondCopyItem } from '@skein/share';
 import { withoutPrefix } from '@skein/ip';
 import {
   givenNames,
@@ -175,7 +176,7 @@ export class Catalog {
 /** A host reports the endpoints of a container one after the other. The first one that cannot serve withdraws it. */
 function reasonOf(attachments: readonly Attachment[]): LeftOutReason | undefined {
   if (attachments.some(({ listing }) => isOneOff(listing))) return 'one_off';
-  if (attachments.some(({ endpoint }) => endpoint.copy?.turn === 0)) return 'second_copy';
+  if (attachments.some(({ endpoint }) => isSecondCopyItem(endpoint))) return 'second_copy';
   const unready = attachments.find(({ endpoint }) => endpoint.unready)?.endpoint.unready;
   if (unready !== undefined) return unready;
   return attachments.some(({ endpoint }) => endpoint.failsCheck) ? 'check_failing' : undefined;

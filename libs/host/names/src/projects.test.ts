@@ -1,7 +1,7 @@
 // What a name means where projects share networks, and while its containers do not run (P16).
 
 import { expect, it } from '@jest/globals';
-import type { NamedEndpoint } from './zone-index';
+import { ownedNamesOf, type NamedEndpoint } from './zone-index';
 import { RefusedSearches } from './refused-searches';
 import { lookUp, type View } from './view';
 import { Zone } from './zone';
@@ -33,8 +33,9 @@ function ask(name: string, [home, ...others]: Zone[], more: Partial<View> = {}):
     : answer.code;
 }
 
-const ofShop = container(1, 'shop', { service: 'app' });
-const ofBlog = container(2, 'blog', { service: 'app.blog', plainName: 'app' });
+const since = (revision: number): Fields => ({ placement: { name: 'any', since: revision } });
+const ofShop = container(1, 'shop', { service: 'app', ...since(1) });
+const ofBlog = container(2, 'blog', { service: 'app.blog', plainName: 'app', ...since(2) });
 
 it.each([
   ['shop', 'app', '1'],
@@ -61,7 +62,7 @@ it("a client's own project wins over the alphabet, also while its service is sto
   const zones = [zoneOf('proxy', ofShop, client('wiki')), zoneOf('wiki', own, client('wiki'))];
   expect(ask('app', zones)).toBe('3');
   zones[1]?.remove(own);
-  zones[1]?.stopped.replace([own]);
+  zones[1]?.stopped.replace([ownedNamesOf(own)]);
   expect(ask('app', zones)).toBe('only on a bridge: app');
 });
 
@@ -72,32 +73,39 @@ it("a client's own project wins on a bridge", () => {
   expect(ask('constructor', zones, { bridges })).toBe('forward');
 });
 
-it("the engine is not asked for another project's service when the owner has gone", () => {
-  expect(ask('app', [zoneOf('proxy', ofBlog, client())])).toBe('only on a bridge: app');
+it('a plain name stays with the oldest service while that is stopped, and then passes on', () => {
+  const zone = zoneOf('proxy', ofBlog, client());
+  zone.stopped.replace([ownedNamesOf(ofShop)]);
+  expect(ask('app', [zone])).toBe('only on a bridge: app');
+  zone.stopped.replace([]);
+  expect(ask('app', [zone])).toBe('2');
+  zone.add({ ...ofShop, ...since(3) });
+  expect(ask('app', [zone])).toBe('2');
+});
+
+it('the oldest service has a plain name across the networks of a client', () => {
+  const later = container(3, 'wiki', { service: 'app', ...since(3) });
+  expect(ask('app', [zoneOf('a', later, client()), zoneOf('b', ofShop, client())])).toBe('1');
 });
 
 it.each(['db', 'db.shop', 'db.front', 'c1'])('%s is not forwarded during a redeploy', (name) => {
   const zone = zoneOf('front', client());
-  zone.stopped.noteEnded(container(1, 'shop', { service: 'db' }), 0);
+  zone.stopped.noteEnded(ownedNamesOf(container(1, 'shop', { service: 'db' })), 0);
   zone.stopped.forgetOld(59_000);
   expect(ask(name, [zone])).toBe(`only on a bridge: ${name}`);
   zone.stopped.forgetOld(60_000);
   expect(ask(name, [zone])).toBe('forward');
 });
 
-it('every name of a service that keeps data leads to the highest turn', () => {
-  const copy = (number: number, turn: number) =>
-    container(number, 'shop', {
-      service: 'db',
-      aliases: ['pg'],
-      host: `h${number}`,
-      copy: { of: 'db.shop', turn },
-    });
-  const moved = copy(2, 8);
-  const zone = zoneOf('shop', copy(1, 7), moved, copy(3, 0), client('shop'));
+it.each([
+  { placement: { name: 'db', since: 1, belongsTo: ['h2'] } },
+  { copy: { of: 'db.shop', turn: 0 } },
+])('no name leads to a second copy, which has %j', (mark) => {
+  const copy = (number: number, more: Fields = {}) =>
+    container(number, 'shop', { service: 'db', aliases: ['pg'], ...more });
+  const zone = zoneOf('shop', copy(1, mark), copy(2), client('shop'));
   expect(['db', 'pg', 'tasks.db'].map((name) => ask(name, [zone]))).toEqual(['2', '2', '2']);
-  const beside = zoneOf('shop', moved, client('shop', { withheld: ['db.shop'] }));
-  expect(['db', 'pg', 'c2'].map((name) => ask(name, [beside]))).not.toContain('2');
+  expect(ask('db', [zoneOf('shop', copy(1, mark), client('shop'))])).toBe('only on a bridge: db');
 });
 
 it('a second copy is still found by its id, as the proxy of a deploy tool needs it', () => {
@@ -127,9 +135,27 @@ it('a stopped name is not found with a search domain of its client either', () =
   expect(codeOf('client', 'db.corp.example', 2_000)).toBe('forward');
 });
 
-it('a container name that another project had first still leads its own project to it', () => {
-  const owner = container(1, 'shop', { name: 'server', service: 'app' });
-  const zone = (project?: string) =>
-    zoneOf('proxy', owner, { ...ofBlog, name: 'server.blog' }, client(project));
-  expect([ask('server', [zone()]), ask('server', [zone('blog')])]).toEqual(['1', '2']);
+it.each<[string, Fields]>([
+  ['container name', { name: 'ep-2', sharedName: 'store', aliases: ['store'] }],
+  ['hostname', { hostname: 'store', aliases: ['store'] }],
+])('a %s that another project had first leads only its own project to it', (_, names) => {
+  const owner = { ...ofShop, name: 'store' };
+  const later = container(2, 'blog', { service: 'queue', ...since(2), ...names });
+  const zone = (project?: string) => zoneOf('proxy', owner, later, client(project));
+  const projects = [undefined, 'wiki', 'shop', 'blog'];
+  expect(projects.map((project) => ask('store', [zone(project)]))).toEqual(['1', '1', '1', '2']);
+  expect(ask('store.blog', [zone()])).toBe('2');
+});
+
+it('an alias that somebody has written is shared by all projects', () => {
+  const [one, other] = [ofShop, ofBlog].map((own) => ({ ...own, aliases: ['site'] }));
+  expect(ask('site', [zoneOf('proxy', one!, other!, client('shop'))])).toBe('1,2');
+});
+
+it("a client's own alias wins over the service of another project", () => {
+  const own = container(3, 'wiki', { service: 'php', aliases: ['app'], ...since(3) });
+  expect(ask('app', [zoneOf('proxy', ofShop, own, client('wiki'))])).toBe('3');
+  const zone = zoneOf('proxy', ofShop, client('wiki'));
+  zone.stopped.replace([ownedNamesOf(own)]);
+  expect(ask('app', [zone])).toBe('only on a bridge: app');
 });

@@ -14,17 +14,10 @@ function container(number: number, name: string, more: Partial<NamedEndpoint> = 
   };
 }
 
-const ofProject = (
-  number: number,
-  service: string,
-  project: string,
-  user: string,
-  isFirst = false,
-) =>
+const ofProject = (number: number, service: string, project: string, user: string) =>
   container(number, `${project}_${service}_1.user-${user}`, {
     user,
     service: `${service}.${project}.user-${user}`,
-    shortNames: isFirst ? [service] : [],
   });
 
 const zone = (name: string, endpoints: NamedEndpoint[]): Zone =>
@@ -32,24 +25,25 @@ const zone = (name: string, endpoints: NamedEndpoint[]): Zone =>
 
 const web = zone('dev', [
   container(2, 'proxy'),
-  ofProject(3, 'app', 'shop', 'alice', true),
-  ofProject(4, 'db', 'shop', 'alice', true),
+  ofProject(3, 'app', 'shop', 'alice'),
+  ofProject(4, 'db', 'shop', 'alice'),
   ofProject(5, 'app', 'shop', 'bob'),
-  ofProject(6, 'cache', 'blog', 'alice', true),
-  container(7, 'go.user-alice', { user: 'alice', shortNames: ['go'] }),
-  container(8, 'twice.user-alice', { user: 'alice', shortNames: ['twice'] }),
+  ofProject(6, 'cache', 'blog', 'alice'),
+  container(7, 'go.user-alice', { user: 'alice' }),
+  container(8, 'twice.user-alice', { user: 'alice' }),
 ]);
 const inner = zone('inner', [
   container(20, 'db'),
-  container(21, 'twice.user-bob', { user: 'bob', shortNames: ['twice'] }),
+  container(21, 'twice.user-bob', { user: 'bob' }),
 ]);
 
 it.each([
-  ['proxy', 'app', '10.0.0.3'],
-  ['proxy', 'app.skein.internal', '10.0.0.3'],
+  ['proxy', 'app', 'forward'],
+  ['proxy', 'app.skein.internal', 'nameUnknown'],
   ['proxy', 'app.shop.user-bob', '10.0.0.5'],
   ['proxy', 'db', '10.0.0.20'],
-  ['proxy', 'go', '10.0.0.7'],
+  ['proxy', 'go', 'forward'],
+  ['go.user-alice', 'cache', '10.0.0.6'],
   ['proxy', 'go.dev', 'forward'],
   ['proxy', 'app.shop', 'forward'],
   ['proxy', 'twice', 'forward'],

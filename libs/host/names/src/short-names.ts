@@ -1,8 +1,8 @@
 // Finds the full name, such as `db.shop.user-alice`, for the short name of a rootless container.
 
-import { givenNames, namesByShortForm, userDomain } from '@skein/share';
+import { givenNames, userDomain } from '@skein/share';
 import type { Zone } from './zone';
-import type { NamedEndpoint } from './zone-index';
+import { namesByShortForm, type NamedEndpoint } from './zone-index';
 
 /** Returns what the name means within the project of a rootless client, or else within its user. */
 export function ownFullName(
@@ -24,17 +24,18 @@ export function ownFullName(
 }
 
 /**
- * For a name that no container, service or record has. Invariant (P16): a short name leads no
- * user to another user, and leads nowhere if it has two meanings.
+ * For a name that no container, service or record has. Invariant (P16): a short name answers only
+ * its own user, and leads nowhere if it has two meanings.
  */
 export function onlyFullName(
   name: string,
   zones: readonly Zone[],
   client: NamedEndpoint | undefined,
 ): string | undefined {
+  if (client?.user === undefined) return undefined;
   const bearers = zones
     .flatMap((zone) => zone.withShortName(name))
-    .filter(({ user }) => user === (client?.user ?? user));
+    .filter(({ user }) => user === client.user);
   const [full, second] = new Set(bearers.map((own) => namesByShortForm(givenNames(own)).get(name)));
   return second === undefined ? full : undefined;
 }

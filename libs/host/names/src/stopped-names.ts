@@ -2,6 +2,7 @@
 // and not to the internet (P16).
 
 import { append } from '@skein/basics';
+import type { Ownership } from '@skein/share';
 
 /** A container that has a name, whether or not the name leads to it. */
 export interface NameOwner {
@@ -9,6 +10,10 @@ export interface NameOwner {
   readonly service?: string | undefined;
   /** The name of the service within its project, if that is another. */
   readonly plainName?: string | undefined;
+  /** The names that it shares with no other project. */
+  readonly ownership?: Ownership | undefined;
+  /** When it has ended, if the share no longer has it. */
+  readonly atMs?: number;
 }
 
 export interface OwnedNames extends NameOwner {
@@ -19,14 +24,15 @@ export interface OwnedNames extends NameOwner {
 /** A redeploy removes a container some time before its replacement has the names. */
 const redeployMs = 60_000;
 
-/** Returns the name of the container's service with its project, such as `app.shop`. */
-export function nameWithProject({ project, service, plainName = service }: NameOwner): string[] {
-  return project === undefined || plainName === undefined ? [] : [`${plainName}.${project}`];
+/** Returns the names that the container owns, also with its project, such as `app.shop`. */
+export function ownNamesOf({ ownership }: NameOwner): string[] {
+  const { names = [], project } = ownership ?? {};
+  return project === undefined ? [...names] : names.flatMap((own) => [own, `${own}.${project}`]);
 }
 
 export function allNames(container: OwnedNames): Set<string> {
-  const { name, aliases, service = name, plainName = name } = container;
-  return new Set([name, ...aliases, service, plainName, ...nameWithProject(container)]);
+  const { name, aliases, service = name } = container;
+  return new Set([name, ...aliases, service, ...ownNamesOf(container)]);
 }
 
 export class StoppedNames {
@@ -41,10 +47,10 @@ export class StoppedNames {
   }
 
   noteEnded(container: OwnedNames, atMs: number): void {
-    const { project, service, plainName } = container;
+    const { project } = container;
     for (const name of allNames(container)) {
       const others = this.#ended.get(name)?.filter((owner) => owner.project !== project) ?? [];
-      this.#ended.set(name, [...others, { project, service, plainName, atMs }]);
+      this.#ended.set(name, [...others, { ...container, atMs }]);
     }
   }
 

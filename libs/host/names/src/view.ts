@@ -8,7 +8,7 @@
 //   it is the service of another project there. A stopped container's name is never forwarded.
 // - The host itself finds `name.network`.
 // - A record counts if no container or service of the client's networks has the name.
-// - A rootless container finds its user's containers first. Others find those last.
+// - A rootless container finds its user's containers first. Others need their full names.
 // - Each name also exists below `skein.internal`. Nothing below that domain is forwarded.
 // - Other names are forwarded to the host's nameservers, including `go.dev` if a network is called `dev`. If all
 //   networks of the client are internal, nothing is forwarded.
@@ -177,11 +177,12 @@ function meaningOf(name: string, view: View): Meaning {
   const own = all.flatMap((zone) => zone.endpointsIn(asker))[0]?.project;
   const ofOwn = all.filter((_, at) => own && owners[at]?.some(({ project }) => project === own));
   if (ofOwn.length > 0 || bridge) return { ...meaning, zones: ofOwn, isOwn: true };
-  // For other clients, the first project that has a service of this name keeps it.
-  const projects = owners.map((ofZone) =>
-    ofZone.flatMap(({ project, service }) => (service === name ? (project ?? []) : [])),
+  // For other clients, the name belongs to the oldest service that has it.
+  const ownerships = owners.map((ofZone) =>
+    ofZone.flatMap(({ ownership: own }) => (own?.project && own.names.includes(name) ? own : [])),
   );
-  const [first = ''] = projects.flat();
+  const [{ project: first } = {}] = ownerships.flat().sort((one, other) => one.since - other.since);
+  const projects = ownerships.map((ofZone) => ofZone.map(({ project }) => project));
   const zones = all.filter((_, at) => !projects[at]?.length || projects[at].includes(first));
   return { ...meaning, zones };
 }

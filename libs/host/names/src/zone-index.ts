@@ -1,8 +1,9 @@
 // Finds the endpoints of a network by each of their names.
 
 import { append } from '@skein/basics';
-import { givenNames, isContainerId, secondCopies, type Copy } from '@skein/share';
-import { allNames, nameWithProject, type OwnedNames } from './stopped-names';
+import { givenNames, isContainerId, isSecondCopyItem, ownershipOfItem } from '@skein/share';
+import type { PlacedItem } from '@skein/share';
+import { allNames, ownNamesOf, type OwnedNames } from './stopped-names';
 
 interface Names {
   readonly name: string;
@@ -10,7 +11,7 @@ interface Names {
   readonly service?: string | undefined;
 }
 
-export interface NamedEndpoint extends Names {
+export interface NamedEndpoint extends Names, Pick<PlacedItem, 'placement' | 'copy' | 'use'> {
   readonly host?: string;
   /** Its names resolve only if no other endpoint has them. */
   readonly isHostDown?: true | undefined;
@@ -28,16 +29,32 @@ export interface NamedEndpoint extends Names {
   /** The schema of a share's endpoint explains the following fields. */
   readonly project?: string | undefined;
   readonly plainName?: string | undefined;
-  readonly copy?: Copy | undefined;
-  readonly withheld?: readonly string[] | undefined;
+  readonly sharedName?: string | undefined;
   readonly wantsAddress?: true | undefined;
   readonly user?: string | undefined;
-  readonly shortNames?: readonly string[] | undefined;
 }
 
+const owned = new WeakMap<NamedEndpoint, OwnedNames>();
+
 export function ownedNamesOf(endpoint: NamedEndpoint): OwnedNames {
-  const { name, aliases, service } = givenNames(endpoint);
-  return { name, aliases, service, project: endpoint.project, plainName: endpoint.plainName };
+  return owned.getOrInsertComputed(endpoint, () => {
+    const { name, aliases, service } = givenNames(endpoint);
+    const ownership = ownershipOfItem(endpoint);
+    const { plainName } = endpoint;
+    return { name, aliases, service, project: ownership?.project, plainName, ownership };
+  });
+}
+
+/** Returns the names of a rootless user's container by their short forms. A service comes first. */
+export function namesByShortForm({ name, aliases, service }: Names): Map<string, string> {
+  const names = new Map<string, string>();
+  for (const full of [service, name, ...aliases]) {
+    // A service has its project between the short name and the domain.
+    const [short, ...rest] = full?.split('.') ?? [];
+    const hasShortForm = full === service || rest.length === 1;
+    if (full && short && hasShortForm && !names.has(short)) names.set(short, full);
+  }
+  return names;
 }
 
 type Index<Endpoint> = Map<string, Endpoint[]>;
@@ -46,67 +63,38 @@ export class ZoneIndex<Endpoint extends NamedEndpoint> {
   /** By name and alias. */
   readonly names: Index<Endpoint> = new Map();
   readonly services: Index<Endpoint> = new Map();
-  /** By the service with its project, such as `app.shop`. */
-  readonly ofProjects: Index<Endpoint> = new Map();
+  /** By the names that they share with no other project, such as `app` and `app.shop`. */
+  readonly owners: Index<Endpoint> = new Map();
   readonly ofDownHosts: Index<Endpoint> = new Map();
-  /** By the names that do not lead to them: those of a second copy, and another project's. */
-  readonly unserved: Index<Endpoint> = new Map();
+  /** By their names, which do not lead to them. */
+  readonly secondCopies: Index<Endpoint> = new Map();
   /** The containers of rootless users, by their short names. */
   readonly shortNames: Index<Endpoint> = new Map();
   /** The endpoints of this host, by their sandboxes. */
   readonly sandboxes: Index<Endpoint> = new Map();
-  readonly #copies: Index<Endpoint> = new Map();
-  readonly #seconds = new Set<Endpoint>();
 
   add(endpoint: Endpoint): void {
-    this.#enter(endpoint);
-    if (endpoint.copy === undefined) return;
-    append(this.#copies, endpoint.copy.of, endpoint);
-    this.#findSeconds(endpoint.copy);
-  }
-
-  remove(endpoint: Endpoint): void {
-    this.#leave(endpoint);
-    if (endpoint.copy === undefined) return;
-    this.#seconds.delete(endpoint);
-    remove(this.#copies, endpoint.copy.of, endpoint);
-    this.#findSeconds(endpoint.copy);
-  }
-
-  #findSeconds({ of }: Copy): void {
-    const copies = this.#copies.get(of) ?? [];
-    const seconds = secondCopies(copies);
-    for (const endpoint of copies) {
-      if (seconds.has(endpoint) === this.#seconds.has(endpoint)) continue;
-      this.#leave(endpoint);
-      this.#seconds[seconds.has(endpoint) ? 'add' : 'delete'](endpoint);
-      this.#enter(endpoint);
-    }
-  }
-
-  #enter(endpoint: Endpoint): void {
     for (const [index, name] of this.#entriesOf(endpoint)) append(index, name, endpoint);
   }
 
-  #leave(endpoint: Endpoint): void {
+  remove(endpoint: Endpoint): void {
     for (const [index, name] of this.#entriesOf(endpoint)) remove(index, name, endpoint);
   }
 
   /** Each name with the index that it belongs to. */
   *#entriesOf(endpoint: Endpoint): Generator<[Index<Endpoint>, string]> {
-    const owned = ownedNamesOf(endpoint);
-    const { name, aliases, service, plainName } = owned;
-    const { sandbox, isHostDown } = endpoint;
+    const names = ownedNamesOf(endpoint);
+    const { name, aliases, service } = names;
+    const { sandbox, isHostDown, user } = endpoint;
     if (sandbox !== undefined && !isHostDown) yield [this.sandboxes, sandbox.netns];
-    for (const short of endpoint.shortNames ?? []) yield [this.shortNames, short];
-    if (this.#seconds.has(endpoint)) {
+    for (const own of ownNamesOf(names)) yield [this.owners, own];
+    if (isSecondCopyItem(endpoint)) {
       // Its id can mean no other container.
-      for (const own of allNames(owned))
-        yield [isContainerId(own) ? this.names : this.unserved, own];
+      for (const own of allNames(names))
+        yield [isContainerId(own) ? this.names : this.secondCopies, own];
       return;
     }
-    for (const own of nameWithProject(owned)) yield [this.ofProjects, own];
-    if (plainName !== undefined) yield [this.unserved, plainName];
+    for (const short of user ? namesByShortForm(names).keys() : []) yield [this.shortNames, short];
     if (isHostDown) {
       for (const own of new Set([name, ...aliases, service ?? name])) yield [this.ofDownHosts, own];
       return;

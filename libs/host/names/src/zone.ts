@@ -1,7 +1,7 @@
 // The DNS names of one network, built from the network's part of the share.
 //
-// - The name of a service means that of the client's own project, and `app.shop` that of `shop`.
-//   No name leads to the second copy of a service that keeps data (P16).
+// - The name of a service or a container, and a hostname, mean those of one project: meaning.ts.
+//   No name leads to a second copy (P16).
 // - A name, hostname or alias that one endpoint has always resolves to it. With `--services auto`,
 //   so does a service without addresses that has one backend.
 // - Any other service, and a name that several endpoints have, resolves to the service's addresses,
@@ -21,7 +21,8 @@ import {
 } from '@skein/ip';
 import { awaitsHealth, givenNames, isEnding, soleOwnerOf } from '@skein/share';
 import { ownedNamesOf, ZoneIndex, type NamedEndpoint } from './zone-index';
-import { nameWithProject, StoppedNames, type NameOwner } from './stopped-names';
+import { meaningOf, type Meaning } from './meaning';
+import { ownNamesOf, StoppedNames, type NameOwner } from './stopped-names';
 
 /** The fields of a network that matter for names. */
 export interface NamedNetwork {
@@ -193,10 +194,10 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
 
   /** Returns the containers that have the name, also if it does not lead to them now. */
   ownersOf(name: string, asking: Asking): NameOwner[] {
-    const { names, services, ofProjects, ofDownHosts, unserved } = this.#index;
+    const { names, services, owners, ofDownHosts, secondCopies } = this.#index;
     return this.readingsOf(name, asking).flatMap((reading) => {
       const short = reading.startsWith(tasksPrefix) ? reading.slice(tasksPrefix.length) : reading;
-      const indexes = [names, services, ofProjects, ofDownHosts, unserved];
+      const indexes = [names, services, owners, ofDownHosts, secondCopies];
       const endpoints = indexes.flatMap((index) => index.get(short) ?? []);
       return [...endpoints.map(ownedNamesOf), ...this.stopped.ownersOf(short)];
     });
@@ -219,12 +220,9 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const linked = this.#linked(asked, local) ?? asked;
     const ofClient = this.endpointsIn(asker ?? '');
     const prefix = !this.#isTaken(linked) && linked.startsWith(tasksPrefix) ? tasksPrefix : '';
-    const { project, service } = this.#meant(linked.slice(prefix.length), ofClient[0]?.project);
-    const withheld = ofClient[0]?.withheld;
-    if (withheld && this.#allWith(service).some(({ copy }) => copy && withheld.includes(copy.of)))
-      return undefined;
-    if (project !== undefined && this.#allWith(service).some((other) => other.project !== project))
-      return this.#resolveInProject(service, project, ofClient);
+    const meant = this.#meant(linked.slice(prefix.length), ofClient[0]?.project);
+    const { service } = meant;
+    if (meant.isExclusive) return this.#resolveInProject(service, meant.project, ofClient);
     const name = `${prefix}${service}`;
     const found = this.#resolveForMember(name, ofClient) ?? this.#resolve(name);
     if (found !== undefined) return { own: [], ...found };
@@ -233,29 +231,23 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     return last && { own: [], others: last.flatMap(addressesOf), idle: 'unready' };
   }
 
-  /** Returns the service of a project that the name means to a client, or else the name. */
-  #meant(name: string, ownProject: string | undefined): NameOwner & { service: string } {
-    const { ofProjects, unserved } = this.#index;
-    const full = ownProject === undefined ? [] : [`${name}.${ownProject}`];
-    for (const wanted of name.includes('.') ? [...full, name] : full) {
-      const [endpoint] = ofProjects.get(wanted) ?? unserved.get(wanted) ?? [];
-      const owners = endpoint ? [ownedNamesOf(endpoint)] : this.stopped.ownersOf(wanted);
-      const owner = owners.find((found) => nameWithProject(found).includes(wanted));
-      // Its container has got the project into its name, since another project had that name.
-      const isRenamed = wanted !== name && (owners.length > 0 || this.#allWith(wanted).length > 0);
-      if (owner === undefined && isRenamed) return { service: wanted };
-      if (owner?.service === undefined) continue;
-      // The alias `db` of Swarm's service `shop_db` has an address and options of its own.
-      const isAlias = this.#index.names.get(name)?.every((own) => own.project === owner.project);
-      return { project: owner.project, service: isAlias ? name : owner.service };
-    }
-    return { service: name };
+  #meant(name: string, ownProject: string | undefined): Meaning {
+    const { owners, names, ofDownHosts } = this.#index;
+    const running = (owners.get(name) ?? []).map(ownedNamesOf);
+    const idle = this.stopped.ownersOf(name);
+    const stopped = idle.filter((own) => ownNamesOf(own).includes(name));
+    return meaningOf(name, ownProject, {
+      owners: [...running, ...stopped],
+      aliasBearers: () => (names.get(name) ?? []).map(ownedNamesOf),
+      idleBearers: () => [...idle, ...(ofDownHosts.get(name) ?? []).map(ownedNamesOf)],
+      bearersOf: (service) => this.#allWith(service).map(ownedNamesOf),
+    });
   }
 
   /** For a service whose name containers outside of its project have too. */
   #resolveInProject(
     service: string,
-    project: string,
+    project: string | undefined,
     ofClient: readonly Endpoint[],
   ): Resolved | undefined {
     const members = this.#allWith(service).filter((endpoint) => endpoint.project === project);

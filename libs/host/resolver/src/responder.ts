@@ -57,9 +57,7 @@ export class Responder {
     const reply = await this.#reply(read.question, answer, { message, via, view, upstream });
     const found = answer.code === 'unserved' ? answer.vacant : answer;
     const isIdle = found?.code === 'found' && !!found.idle && !leadsElsewhere(view, reply);
-    // The problem `second_copy` explains what such a container does not find.
-    if (answer.code !== 'unserved' || !isBesideCopy(view))
-      this.failed.note(view, read.question, reply, isIdle);
+    this.failed.note(view, read.question, reply, isIdle);
     return reply;
   }
 
@@ -115,10 +113,6 @@ async function replyFromBridges(
   const lacksOnlyType = answer !== null && isSuccess(answer) && all.length === 0;
   const code = vacant || lacksOnlyType ? 'noError' : 'nameUnknown';
   return replyTo(question, { code, records: vacant?.records ?? [], forwards });
-}
-
-function isBesideCopy({ home, others, asker = '' }: View): boolean {
-  return [home, ...others].some((zone) => zone?.endpointsIn(asker)[0]?.withheld);
 }
 
 async function inTime(asked: Promise<Buffer | null>): Promise<Buffer | null> {

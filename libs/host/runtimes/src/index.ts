@@ -28,6 +28,5 @@ export { systemDockerPlugin } from './docker/system-plugin';
 export { noteFile } from './note-file';
 export { PodmanLink } from './podman/podman-link';
 export { isOfNetavark, PodmanPlugin } from './podman/podman-plugin';
-export { ContainerStandings } from './projects/container-standings';
 export { RootlessPlugin } from './rootless/rootless-plugin';
 export { runtimeBridges } from './runtime-bridges';

@@ -148,6 +148,28 @@ export const updateServiceContract = registryContract('update-service', {
   idempotent: true,
   onTimeout: 'unknown_outcome',
 });
+export const moveServiceContract = registryContract('move-service', {
+  description:
+    'Gives a service to another host. Its containers on other hosts then get no clients, and do not start again. No data moves.',
+  request: z.strictObject({
+    ...one,
+    host: referenceSchema,
+    /** Only tells what the move would do. */
+    dryRun: z.boolean().optional(),
+  }),
+  reply: z.object({
+    /** With its project, as in `db.shop`. */
+    service: z.string(),
+    host: idSchema,
+    /** The service moves in all networks that its containers are in. */
+    networks: z.array(nameSchema),
+    formerCopies: z.array(z.object({ name: endpointNameSchema, host: idSchema })),
+    /** The label `skein.hosts` of its containers, if that does not admit the new host. */
+    excludingLabel: z.string().optional(),
+    revision: revisionSchema,
+  }),
+  idempotent: true,
+});
 export const withdrawServiceContract = registryContract('withdraw-service', {
   description: 'Deletes a service and releases its addresses. Refused while it has backends.',
   request: z.strictObject({

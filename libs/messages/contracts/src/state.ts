@@ -10,6 +10,7 @@ import {
   egressRouteSchema,
   hostOptionsSchema,
   listingsSchema,
+  placementSchema,
   publicKeySchema,
   policyRuleSchema,
   publishedPortSchema,
@@ -254,6 +255,8 @@ export const endpointRecordSchema = z.object({
   device: deviceSchema.optional(),
   /** Absent in old records, and if it was attached by an API request. */
   container: containerSchema.optional(),
+  /** The service of its container, and where that may run. Absent: the rule does not apply to it. */
+  placement: placementSchema.optional(),
   /** Only in a network with `discovery`. */
   listings: listingsSchema.optional(),
   /** The version of the last use that its host has reported. */

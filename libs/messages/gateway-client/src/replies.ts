@@ -129,6 +129,7 @@ export interface PostReplies {
   '/v1/networks/{network}/policy/rules': ReplyOf<typeof contracts.changePolicyContract>;
   '/v1/networks/{network}/records': ReplyOf<typeof contracts.changeRecordsContract>;
   '/v1/networks/{network}/services': contracts.ServiceView;
+  '/v1/networks/{network}/services/{service}:move': ReplyOf<typeof contracts.moveServiceContract>;
   '/v1/networks/{network}/services/{service}/ports': ReplyOf<typeof contracts.publishPortsContract>;
   '/v1/networks/{network}/subnets': contracts.NetworkView;
   '/v1/mutes': { readonly mutes: contracts.Mute[] };

@@ -13,7 +13,7 @@ const reasons: Readonly<Record<NonNullable<Backend['reason']>, string>> = {
   stopped: 'stopped',
   check_failing: "the service's health check fails",
   check_pending: "the service's health check has no result yet",
-  second_copy: 'it is a second copy of a service that keeps data, or depends on one',
+  second_copy: 'it is a second copy: its service is on another host',
 };
 
 /** Why the backend does not serve. */

@@ -83,6 +83,7 @@ export const errorCodes = {
   endpoint_name_taken: entry(409, 'conflict', 'Endpoint name already in use in this network'),
   service_exists: entry(409, 'conflict', 'Service already exists'),
   service_in_use: entry(409, 'conflict', 'Service still has backends'),
+  service_elsewhere: entry(409, 'conflict', 'Service belongs to another host'),
   port_taken: entry(409, 'conflict', 'Port is already published'),
   port_not_found: entry(404, 'notFound', 'Published port not found'),
   forward_not_found: entry(404, 'notFound', 'Forwarded connection not found'),

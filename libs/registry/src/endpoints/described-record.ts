@@ -2,7 +2,7 @@
 // name in a request means one endpoint. Containers that have the same name or alias share it with the holder.
 
 import type { EndpointDescription, EndpointRecord } from '@skein/contracts';
-import { hashText, hashToHex, withoutOwnedName } from '@skein/share';
+import { hashText, hashToHex } from '@skein/share';
 
 export type Draft = Omit<EndpointRecord, 'addresses' | 'mac'>;
 
@@ -40,8 +40,7 @@ export function describedRecord<Record extends Draft>(
   } = description;
   const name = description.name ?? shared?.name ?? record.name;
   const all = description.aliases ?? [...record.aliases, ...(shared?.aliases ?? [])];
-  const own = withoutOwnedName(all, { service, labels: labels ?? record.labels });
-  const aliases = [...new Set(own)].filter((alias) => alias !== name);
+  const aliases = [...new Set(all)].filter((alias) => alias !== name);
   const taken = [name, ...aliases].flatMap((each): TakenName[] => {
     const endpointId = holderOf(each) ?? record.id;
     return endpointId === record.id ? [] : [{ name: each, endpointId }];
@@ -84,4 +83,9 @@ export function generatedName({ id, name }: Pick<EndpointRecord, 'id' | 'name'>)
 /** Depends on the whole id, and is long enough to be unique in a full network. */
 export function longNameOf(id: string): string {
   return `ep-${hashToHex(hashText(id)).slice(0, 12)}`;
+}
+
+/** Whether the runtime has said which container has the endpoint, now or before. */
+export function isNamed({ name }: EndpointDescription, { container }: Draft): boolean {
+  return name !== undefined || container !== undefined;
 }

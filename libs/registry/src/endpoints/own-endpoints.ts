@@ -19,15 +19,17 @@ import { outdated, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
 import { unknownOutcome } from '../network-commands';
+import type { Placements } from '../placement/placements';
 import type { EndpointEntry } from '../state/entries';
 import { releaseWithinMs, type AddressRelease } from './address-release';
 import { planned, type Planned } from './attachment-plan';
 import { isRefusal, Repeats, waitOf, type Attachments } from './attachments';
-import { describedRecord, type TakenName } from './described-record';
+import { describedRecord, isNamed, type TakenName } from './described-record';
 
 export interface OwnEndpointsOptions extends Needs<'view' | 'send' | 'time'> {
   readonly attachments: Attachments;
   readonly release: AddressRelease;
+  readonly placements: Placements;
 }
 
 type Attach = ParsedRequestOf<typeof attachOwnContract>;
@@ -106,7 +108,7 @@ export class OwnEndpoints {
   }
 
   async #describe(request: Describe, context: RequestContext): Promise<Described> {
-    const { view, send, time } = this.options;
+    const { view, placements, send, time } = this.options;
     const { deadline } = context;
     const { id: networkId, discovery } = await view.findNetwork(request.network, deadline);
     const description = discovery === true ? request : { ...request, listings: null };
@@ -119,10 +121,13 @@ export class OwnEndpoints {
       if (canonicalJson(next) === canonicalJson(record)) return { endpoint: known, taken };
       const cause = causeOf(context, time);
       try {
-        const command = { kind: 'update', record: next, ifRevision: before, cause } as const;
-        const { revision } = await send(networkId, command, context);
-        await view.demandReached(revision, deadline);
-        return { endpoint: { ...next, revision }, taken };
+        const change = { stored: record, next, isNamed: isNamed(description, next) };
+        return await placements.commit(change, context, async (placed) => {
+          const command = { kind: 'update', record: placed, ifRevision: before, cause } as const;
+          const { revision } = await send(networkId, command, context);
+          await view.demandReached(revision, deadline);
+          return { endpoint: { ...placed, revision }, taken };
+        });
       } catch (thrown) {
         // The record has changed, or another endpoint has taken one of the names.
         if (!outdatedCodes.has(SkeinError.from(thrown).code)) throw forAgent(thrown);

@@ -17,15 +17,17 @@ import { outdated, withAttempts } from '../attempts';
 import { demandEnrolled } from '../hosts/enrolments';
 import { keptRecord, isResumable } from '../hosts/kept-endpoints';
 import type { Needs } from '../needs';
+import type { Placements } from '../placement/placements';
 import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import { demandPossible, planned } from './attachment-plan';
 import type { AttachmentsOptions } from './attachments';
-import { describedRecord, longNameOf, type TakenName } from './described-record';
+import { describedRecord, isNamed, longNameOf, type TakenName } from './described-record';
 import { forAgent, outdatedCodes, type OwnEndpoints } from './own-endpoints';
 import { demandRouting } from './routing-need';
 
 export interface ReportedUsesOptions extends Needs<'view' | 'send' | 'time'> {
   readonly ownEndpoints: OwnEndpoints;
+  readonly placements: Placements;
   readonly restore: AttachmentsOptions['restore'];
 }
 
@@ -89,7 +91,7 @@ export class ReportedUses {
   }
 
   async #attempt(attempt: Attempt): Promise<TakenName[]> {
-    const { view, ownEndpoints } = this.options;
+    const { view, ownEndpoints, placements } = this.options;
     const { report, network, host, stored, context } = attempt;
     const { state, endpointId } = report;
     // Invariant (P14): a late report of an earlier boot, or one of a copied disk, changes nothing.
@@ -120,7 +122,13 @@ export class ReportedUses {
     }
     await this.#stopEnded(attempt);
     const { next, taken } = this.#describe(attempt);
-    if (!(await this.#commitWithLabel(attempt, next))) await this.#commit(attempt, next);
+    const change =
+      report.keptAs === 'spare'
+        ? { stored: undefined, next, isNamed: false }
+        : { stored, next, isNamed: isNamed(report.description, next) };
+    await placements.commit(change, context, async (placed) => {
+      if (!(await this.#commitWithLabel(attempt, placed))) await this.#commit(attempt, placed);
+    });
     return taken;
   }
 

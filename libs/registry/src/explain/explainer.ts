@@ -32,7 +32,6 @@ import {
 } from '@skein/share';
 import { entriesOf, familyOfAddress, slotsOf } from '@skein/dataplane';
 import type { DeviceViews } from '../devices/device-views';
-import { copySteps } from './copy-step';
 import { meantSides } from '../services/project-services';
 import type { Needs } from '../needs';
 import type { WaysOut } from '../policy/ways-out';
@@ -128,8 +127,7 @@ export class Explainer {
     if (typeof targets === 'string' && isDevice) return [onlyInside(network, targets)];
     if (typeof targets === 'string')
       return this.#links.toOutside(question, own, { domain: targets });
-    const withheld = copySteps(sources.endpoints, targets.endpoints);
-    return [...withheld, ...(await this.#inside(question, sources, targets))];
+    return this.#inside(question, sources, targets);
   }
 
   /** A connection to a host's published or mapped port enters a network again, from outside. */

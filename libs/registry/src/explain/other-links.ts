@@ -18,7 +18,6 @@ import { cidr, contains, parseAddress } from '@skein/ip';
 import { isRunning, type Inspections, type WaysOut } from '../policy/ways-out';
 import { dockerBridge } from '@skein/dataplane';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
-import { hasSeveralProjects } from '../services/project-services';
 import type { FreshView } from '../state/fresh-view';
 import { egressSteps } from './egress-step';
 import { policySteps, uplinkStep, type AskedPort, type Party } from './policy-step';
@@ -52,8 +51,7 @@ export class OtherLinks {
 
   rules({ network, port }: Question, from: Party, to: Party): Step[] {
     const { rules = [] } = this.view.state.policyOf(network.id) ?? {};
-    const isShared = hasSeveralProjects(this.view.state, network.id);
-    return policySteps({ network, rules, from, to, port, isShared });
+    return policySteps({ network, rules, from, to, port });
   }
 
   async toOutside(question: Question, source: Containers, target: Target): Promise<Step[]> {

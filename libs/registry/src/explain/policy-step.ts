@@ -11,7 +11,7 @@ import {
   parseRulePorts,
   parseSelector,
 } from '@skein/share';
-import { isApart, projectOf, RuleIndex, ruleLine, ruleText } from '@skein/share';
+import { projectOf, RuleIndex, ruleLine, ruleText } from '@skein/share';
 import { selectorKey, serviceNameOf } from '@skein/share';
 import type { Connection, Peer, PolicyRule, PublishedPort, SelectedFacts } from '@skein/share';
 import type { NetworkEntry } from '../state/entries';
@@ -37,8 +37,6 @@ export interface PolicyQuestion {
   readonly to: Party;
   /** Absent: whether any port is allowed. */
   readonly port?: AskedPort | undefined;
-  /** The network has several projects, so a new rule must name one. */
-  readonly isShared?: boolean;
 }
 
 const maxNamed = 5;
@@ -78,7 +76,7 @@ export function publishedAt(
 }
 
 export function policySteps(question: PolicyQuestion): Step[] {
-  const { network, rules, from, to, port, isShared = false } = question;
+  const { network, rules, from, to, port } = question;
   const { name, policy = 'allow' } = network;
   // Under any policy, only a rule leads to a device.
   const isToDevice = 'endpoints' in to && to.endpoints[0]?.device !== undefined;
@@ -109,11 +107,11 @@ export function policySteps(question: PolicyQuestion): Step[] {
     const names = used.slice(0, maxNamed).map((rule) => rule.name);
     return [step('policy', true, detail, { policy, isAllowed: true, rules: names })];
   }
-  const sides = { from: selectorOf(from, isShared), to: selectorOf(to, isShared) };
+  const sides = { from: selectorOf(from), to: selectorOf(to) };
   const command = allowCommand(name, { ...sides, ports });
   const named = (party: Party, side: 'source' | 'target'): string =>
     refused.length === pairs.length
-      ? selectorOf(party, isShared)
+      ? selectorOf(party)
           .replace(/^\w+=|\/\d+$/g, '')
           .replace(',project=', '.')
       : listed([...new Set(refused.flatMap((pair) => pair[side].names))]);
@@ -147,7 +145,7 @@ function groupsOf(
 }
 
 /** A rule for a service also holds for the next replica. */
-function selectorOf(party: Party, isShared: boolean): string {
+function selectorOf(party: Party): string {
   if ('host' in party) return 'host';
   if ('outside' in party)
     return selectorKey(
@@ -157,7 +155,7 @@ function selectorOf(party: Party, isShared: boolean): string {
   if (first?.device !== undefined) return selectorKey(deviceSelector(first.name));
   const own = first && serviceNameOf(first);
   const service = party.service ?? own;
-  const project = first && service === own && (isShared || isApart(first)) && projectOf(first);
+  const project = first && service === own && projectOf(first);
   if (project && first.service !== undefined) return `service=${first.service},project=${project}`;
   return selectorKey(service === undefined ? { name: first?.name } : { service });
 }

@@ -10,8 +10,8 @@ import {
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
-import { apartLabel, copyLabel, isOneOff, projectLabel, stackLabel } from '@skein/share';
-import { shortNamesLabel, userLabel } from '@skein/share';
+import { hostnameLabel, isOneOff, oneOffLabel, placementOf } from '@skein/share';
+import { projectLabel, stackLabel, userLabel } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -22,7 +22,7 @@ const releaseTimeoutMs = 4_000;
 /** For how many revisions a command waits until released addresses are free. */
 const maxWaits = 100;
 
-const keptLabels = [projectLabel, stackLabel, apartLabel, copyLabel, userLabel, shortNamesLabel];
+const keptLabels = [projectLabel, stackLabel, oneOffLabel, hostnameLabel, userLabel];
 
 /** Whether hosts may start containers of this network again without a manager. */
 export function isResumable(network: NetworkRecord | undefined): boolean {
@@ -39,7 +39,7 @@ export function keptRecord(endpoint: EndpointRecord): EndpointRecord {
   const all = Object.entries(endpoint.labels);
   const labels = Object.fromEntries(all.filter(([key]) => keptLabels.includes(key)));
   const names = { name, aliases, service, shared };
-  const identity = { id, networkId, host, ...names };
+  const identity = { id, networkId, host, ...names, placement: placementOf(endpoint) };
   return { ...identity, addresses, ...allowed, mac, container, labels, use, created };
 }
 

@@ -49,6 +49,11 @@ it.each([
   ['on another host', { host: 'h2' }, 1],
   ['on the same host', { host: 'h1' }, 0],
   ['on a host that is down', { host: 'h3' }, 0],
+  [
+    'of another project',
+    { host: 'h2', labels: { ...labels, 'com.docker.compose.project': 'b' } },
+    0,
+  ],
   ['that is stopping', { host: 'h2', unready: 'stopping' }, 0],
   ['of compose run', { host: 'h2', labels: { ...labels, 'com.docker.compose.oneoff': 'True' } }, 0],
 ])('a second container with a hostname %s', (_, second, count) => {
@@ -57,35 +62,15 @@ it.each([
   );
 });
 
-it('names a second copy once, with the containers beside it and the three ways out', () => {
-  const beside = { host: 'h2', labels: { 'skein.withheld': 'db.shop' } };
-  const endpoints = [
-    { name: 'first' },
-    { name: 'shop-db-1', ...beside },
-    { name: 'shop-web-1', ...beside },
-  ];
-  expect(detailsOf('second_copy', endpoints)).toEqual([
-    expect.stringMatching(
-      /^db\.shop keeps data.* on two .*shop-db-1, shop-web-1 there cannot.*Remove.*another name.*skein\.spread=true/,
-    ),
-  ]);
-});
-
 it.each([
-  ['h2', 1],
-  ['h1', 0],
-])('names a service that has stayed spread over h1 and %s', (host, count) => {
-  const member = { service: 'db', labels: { 'skein.was-spread': 'true' } };
-  expect(detailsOf('data_spread', [member, member, { ...member, host }])).toHaveLength(count);
-});
-
-it.each([
-  ['db:7', 1],
-  ['db:0', 0],
-])('names a copy without a turn if the other one, %s, serves too', (copy, count) => {
-  const old = { service: 'db', labels: { 'skein.was-spread': 'true' } };
-  const replaced = { service: 'db', host: 'h2', labels: { 'skein.copy': copy } };
-  expect(detailsOf('data_spread', [old, replaced])).toHaveLength(count);
+  ['no label', 'h2', undefined, 1],
+  ['no label', 'h1', undefined, 0],
+  ['a label for both', 'h2', 'h1,h2', 0],
+  ['a label for another', 'h1', 'h2', 1],
+])('advises the label for a service with %s on h1 and %s', (_, host, hosts, count) => {
+  const placement = { name: 'db', since: 1, hosts };
+  const member = { placement, container: { runtime: 'docker', id: 'c' } };
+  expect(detailsOf('data_spread', [member, { ...member, host }])).toHaveLength(count);
 });
 
 it('names a paused container that is in no service', () => {

@@ -18,7 +18,7 @@ import {
   sharedHostnames,
 } from '@skein/share';
 import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
-import { copyProblems } from './project-problems';
+import { placementProblems } from './project-problems';
 import { areApart, bearersOf, otherProject, placeOf } from './missing-names';
 import { OutsideRules } from './outside-rules';
 
@@ -40,7 +40,7 @@ export function containerProblems(state: EntryState, network: NetworkEntry): Rai
     ...sharedHostnames(onUpHosts).map((values) => raise('hostname_twice', subject, values)),
     ...endpoints.flatMap((endpoint) => labelProblems(state, network, endpoint)),
     ...mappedPortProblems(state, network, endpoints),
-    ...copyProblems(state, network, onUpHosts),
+    ...placementProblems(state, network),
     ...onUpHosts
       .filter(({ unready, service }) => unready === 'paused' && service === undefined)
       .map((endpoint) => {

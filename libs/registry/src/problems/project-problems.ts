@@ -1,67 +1,65 @@
-// The problems of Compose projects: copies of a service that keeps data, and lost hosts. Pure.
+// The problems of where services run: second copies, labels that say too little, and lost hosts. Pure.
 
 import { listed } from '@skein/basics';
 import { inNetwork, raise, type RaisedProblem } from '@skein/problems';
-import { containerNameOf, projectNameOf, serviceNameOf } from '@skein/share';
-import { copyOf, noTurnLabel, withheldOf } from '@skein/share';
-import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
+import { admitsAll, claimedName, hostsWith, projectNameOf } from '@skein/share';
+import { hostFactsOf, placedIn, type PlacedEntry } from '../placement/namesakes';
+import type { EntryState, NetworkEntry } from '../state/entries';
+import { placeOf } from './missing-names';
 
 const maxNames = 10;
 
-export function copyProblems(
-  state: EntryState,
-  network: NetworkEntry,
-  running: readonly EndpointEntry[],
-): RaisedProblem[] {
-  return [
-    ...secondCopyProblems(state, network, running),
-    ...spreadProblems(state, network, running),
-  ];
-}
-
-/** A second copy is withheld from itself too, so the containers beside it tell all. */
-function secondCopyProblems(
-  state: EntryState,
-  network: NetworkEntry,
-  running: readonly EndpointEntry[],
-): RaisedProblem[] {
-  const withheld = running.flatMap((endpoint) =>
-    (withheldOf(endpoint) ?? []).map((name) => ({ name, endpoint })),
-  );
-  return [...Map.groupBy(withheld, ({ name }) => name)].map(([name, all]) => {
-    const endpoints = all.map(({ endpoint }) => endpoint);
-    const values = {
-      hosts: hostNames(state, endpoints),
-      containers: listed([...new Set(endpoints.map(containerNameOf))].sort(), maxNames),
-    };
-    const hosts = [...new Set(endpoints.map(({ host }) => host))];
-    return raise('second_copy', inNetwork(network.name, 'service', name), values, { hosts });
+export function placementProblems(state: EntryState, network: NetworkEntry): RaisedProblem[] {
+  const all = placedIn(state, network.id);
+  const services = Map.groupBy(all, ({ placement }) => claimedName(placement));
+  return [...services].flatMap(([name, members]) => {
+    const subject = inNetwork(network.name, 'service', name);
+    const running = members.filter(({ endpoint }) => state.endpoint(endpoint.id));
+    const { second = [], first = [] } = Object.groupBy(running, ({ placement }) =>
+      placement.belongsTo ? 'second' : 'first',
+    );
+    const problems: RaisedProblem[] = [];
+    // The containers of a host that is down may have ended with it.
+    const idle = second.filter(({ host }) => state.host(host)?.state === 'up');
+    if (idle.length > 0) {
+      const values = { second: copiesText(state, idle), first: firstText(state, members) };
+      problems.push(raise('second_copy', subject, values, { hosts: hostIdsOf(idle) }));
+    }
+    const ids = hostIdsOf(first);
+    const facts = hostFactsOf(state, network.id);
+    // A container that is starting has the placement, but not yet the labels.
+    const described = first.filter(({ endpoint }) => endpoint.container !== undefined);
+    if (described.some(({ placement }) => !admitsAll(placement, ids, facts)))
+      problems.push(
+        raise('data_spread', subject, { hosts: hostNames(state, ids), ids: ids.join() }),
+      );
+    return problems;
   });
 }
 
-/** A copy without a turn shares its clients with each other copy that serves. */
-function spreadProblems(
-  state: EntryState,
-  network: NetworkEntry,
-  running: readonly EndpointEntry[],
-): RaisedProblem[] {
-  const hasNoTurn = ({ labels }: EndpointEntry): boolean => labels[noTurnLabel] !== undefined;
-  const serving = running.filter((endpoint) => hasNoTurn(endpoint) || copyOf(endpoint)?.turn);
-  const byService = Map.groupBy(
-    serving,
-    (endpoint) => serviceNameOf(endpoint) ?? containerNameOf(endpoint),
-  );
-  return [...byService].flatMap(([name, endpoints]) => {
-    const hostCount = new Set(endpoints.map(({ host }) => host)).size;
-    if (hostCount < 2 || !endpoints.some(hasNoTurn)) return [];
-    const hosts = hostNames(state, endpoints);
-    return raise('data_spread', inNetwork(network.name, 'service', name), { hosts });
-  });
+function firstText(state: EntryState, members: readonly PlacedEntry[]): string {
+  const first = members.filter(({ placement }) => !placement.belongsTo);
+  if (first.length > 0) return copiesText(state, first);
+  const hosts = members[0] ? hostsWith(members[0].placement, members) : [];
+  return hosts.length > 0 ? `${hostNames(state, hosts)}, which has no container of it` : 'no host';
 }
 
-function hostNames(state: EntryState, endpoints: readonly EndpointEntry[]): string {
-  const names = endpoints.map(({ host }) => state.host(host)?.name ?? host);
-  return listed([...new Set(names)].sort(), maxNames);
+/** An age would change the problem with each look, so the text has the time of the start. */
+function copiesText(state: EntryState, copies: readonly PlacedEntry[]): string {
+  const texts = copies.map(({ endpoint }) => {
+    const time = new Date(endpoint.created.at).toISOString().slice(0, 16).replace('T', ' ');
+    const now = state.endpoint(endpoint.id) ? 'running since' : 'stopped, last started';
+    return `${placeOf(state, endpoint)} (${now} ${time} UTC)`;
+  });
+  return listed(texts.sort(), maxNames);
+}
+
+function hostIdsOf(members: readonly PlacedEntry[]): string[] {
+  return [...new Set(members.map(({ host }) => host))].sort();
+}
+
+function hostNames(state: EntryState, ids: readonly string[]): string {
+  return listed(ids.map((id) => state.host(id)?.name ?? id).sort(), maxNames);
 }
 
 /** A clean shutdown stops the containers before their host is down, so stopped ones count. */

@@ -26,6 +26,8 @@ import type { HostRemoval } from '../hosts/host-removal';
 import type { Needs } from '../needs';
 import { batchesOf, type SendCommand } from '../network-commands';
 import type { HostEntry } from '../state/entries';
+import { keptRecord } from '../hosts/kept-endpoints';
+import type { ServiceMoves } from '../placement/service-moves';
 import type { EncryptionStages } from '../tunnel/encryption-stages';
 import type { HostKeys } from '../tunnel/host-keys';
 import { believedReports } from './believed-reports';
@@ -38,6 +40,7 @@ export interface RestoreMergeOptions extends Needs<
 > {
   readonly hostKeys: HostKeys;
   readonly stages: EncryptionStages;
+  readonly moves: Pick<ServiceMoves, 'adopt'>;
   readonly removal: Pick<HostRemoval, 'removeAgain'>;
   /** Ends the activation. */
   readonly onReplaced: ((reason: string) => void) | undefined;
@@ -118,8 +121,12 @@ export class RestoreMerge {
     if (!(await store.txn({ compare: [fence()] })).succeeded) {
       return onReplaced?.('the store was restored');
     }
-    const deadline = within(removalMs);
-    await this.options.removal.removeAgain({ requestId: 'restore', subject: 'restore', deadline });
+    const context = () => ({
+      requestId: 'restore',
+      subject: 'restore',
+      deadline: within(removalMs),
+    });
+    await this.options.removal.removeAgain(context());
     await Promise.allSettled(
       this.#awaited().map(async ({ id }) => this.#reports.set(id, await askHost(messenger, id))),
     );
@@ -141,6 +148,8 @@ export class RestoreMerge {
     await this.#releaseUnplugged(new Set(missing.map(({ id }) => id)));
     for (const [id, allowed] of narrowed) await this.#narrow(id, allowed);
     await this.#restoreServices(trimmed);
+    const reported = [...reports.values()].flatMap((report) => report.endpoints ?? []);
+    for (const endpoint of reported) await this.#freeMac(endpoint);
     // A host also reports its stopped containers. It tells the store to keep those that are attached here.
     const unknown = missing.filter(({ id }) => view.state.kept(id) === undefined);
     for (const [networkId, batch] of batchesOf(unknown, batchSize))
@@ -148,6 +157,7 @@ export class RestoreMerge {
     await this.#restoreServices(moved);
     if (widened.size > 0) await view.refresh(keys.allEndpoints, within(catchUpMs));
     for (const [id, added] of widened) await this.#widen(id, added);
+    await this.options.moves.adopt(reported, context());
     await this.#restoreTunnels();
     // Invariant (P1): a host that has rebooted meanwhile has not got its addresses, so it reports again.
     if (this.#awaited().length > 0) return;
@@ -241,6 +251,26 @@ export class RestoreMerge {
       const endpointIds = batch.map(({ endpointId }) => endpointId);
       await this.#send(networkId, { kind: 'release', endpointIds });
     }
+  }
+
+  /**
+   * Invariant (P14): a fixed MAC passes to the running container that has it now. Its host reports
+   * the stopped one that had it in the backup with another MAC.
+   */
+  async #freeMac({ id, host, mac, unready }: ReportedEndpoint): Promise<void> {
+    const { state } = this.options.view;
+    const stored = state.endpoint(id) ?? state.kept(id);
+    const bootId = this.#reports.get(host)?.bootId;
+    if (unready !== 'stopped' || stored?.host !== host || stored.mac === mac || !bootId) return;
+    const record = { ...keptRecord(stored), keptAs: stored.keptAs, mac };
+    const command = {
+      kind: 'use',
+      record,
+      bootId,
+      isKept: true,
+      ifRevision: stored.revision,
+    } as const;
+    await this.#send(stored.networkId, command);
   }
 
   /** A batch is refused as a whole, so its endpoints are then tried alone. The host reports one that can't be kept as a fault. */

@@ -198,7 +198,8 @@ describe('with --services auto', () => {
   );
 
   it("a container's own name resolves to it, although the name has an address", async () => {
-    for (const id of ['a', 'b']) await start(id, { name: 'db', service: undefined });
+    for (const id of ['a', 'b'])
+      await start(id, { name: 'db', service: undefined, labels: { 'skein.spread': 'true' } });
     await remove('b');
     expect(await show()).toMatchObject({ addresses: [expect.any(String)], resolvesTo: 'a' });
   });

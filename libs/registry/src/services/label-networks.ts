@@ -3,7 +3,7 @@
 
 import { append } from '@skein/basics';
 import { formatPort, strictness, type PublishedPort } from '@skein/share';
-import type { EndpointEntry, EntryState } from '../state/entries';
+import type { EndpointEntry, EntryState, NetworkEntry } from '../state/entries';
 
 /** Leaves out the endpoints whose container has a network that comes first. */
 export function inChosenNetworks(
@@ -13,39 +13,52 @@ export function inChosenNetworks(
 ): EndpointEntry[] {
   // Docker tells the name of a container before its id.
   const byName = Map.groupBy(endpoints, ({ host, name }) => `${host} ${name}`);
-  const byId = new Map<string, string[]>();
+  const byId = new Map<string, EndpointEntry[]>();
   // A container that starts or stops has only some of its endpoints. Its host keeps the others.
   const withKept = endpoints.length > 0 ? [...endpoints, ...state.allKept()] : [];
-  for (const { container, networkId } of withKept)
-    if (container?.id !== undefined) append(byId, container.id, networkId);
+  for (const endpoint of withKept)
+    if (endpoint.container !== undefined) append(byId, endpoint.container.id, endpoint);
   return endpoints.filter((endpoint) => {
-    const networkIds = new Set([
-      ...(byName.get(`${endpoint.host} ${endpoint.name}`) ?? []).map(({ networkId }) => networkId),
+    const ofContainer = [
+      ...(byName.get(`${endpoint.host} ${endpoint.name}`) ?? []),
       ...(byId.get(endpoint.container?.id ?? '') ?? []),
-    ]);
-    if (networkIds.size === 1) return true;
-    return chosenAmong(state, networkIds, portsOf(endpoint)) === endpoint.networkId;
+    ];
+    if (ofContainer.every(({ networkId }) => networkId === endpoint.networkId)) return true;
+    return chosenAmong(state, ofContainer, portsOf(endpoint)) === endpoint.networkId;
   });
 }
 
-/** A port that moves resets its connections, so only a stricter policy moves it. */
+/**
+ * Only the network with a container's default route shows it the addresses of its clients. A port
+ * that moves resets its connections, so it stays where any backend has that route.
+ */
 function chosenAmong(
   state: EntryState,
-  networkIds: ReadonlySet<string>,
+  ofContainer: readonly EndpointEntry[],
   ports: readonly PublishedPort[],
 ): string | undefined {
   const asked = ports.map(formatPort);
-  const holders = [...state.publishedServices()]
-    .filter(({ published }) => published?.ports.some((port) => asked.includes(formatPort(port))))
-    .map(({ networkId }) => networkId);
-  const networks = [...networkIds].flatMap((id) => state.network(id) ?? []);
+  const holders = [...state.publishedServices()].filter(({ published }) =>
+    published?.ports.some((port) => asked.includes(formatPort(port))),
+  );
+  const settled = holders.filter(({ members }) => members.values().some(hasDefaultRoute));
+  const preferred = [settled, ofContainer.filter(hasDefaultRoute), holders];
+  const rankOf = ({ id }: NetworkEntry): number => {
+    const at = preferred.findIndex((some) => some.some(({ networkId }) => networkId === id));
+    return at === -1 ? preferred.length : at;
+  };
+  const networks = ofContainer.flatMap(({ networkId }) => state.network(networkId) ?? []);
   const [first] = networks.sort(
     (one, other) =>
       Number(one.internal) - Number(other.internal) ||
       strictness(other) - strictness(one) ||
-      Number(holders.includes(other.id)) - Number(holders.includes(one.id)) ||
+      rankOf(one) - rankOf(other) ||
       Number(other.outbound === true) - Number(one.outbound === true) ||
       (one.name < other.name ? -1 : 1),
   );
   return first?.id;
+}
+
+function hasDefaultRoute({ defaultRoutes }: EndpointEntry): boolean {
+  return defaultRoutes !== undefined;
 }

@@ -7,9 +7,9 @@ import { SkeinError } from '@skein/contracts';
 import { Deadline } from '@skein/messaging';
 import {
   chosenAliasesOf,
-  copyOf,
   formatPort,
   isOneOff,
+  isSecondCopy,
   parsePorts,
   portsOverlap,
   projectOf,
@@ -94,7 +94,7 @@ export class PortLabels {
     const { view } = this.options;
     const labeled = view
       .endpointsWithPublishLabel()
-      .filter((endpoint) => !isOneOff(endpoint) && copyOf(endpoint)?.turn !== 0);
+      .filter((endpoint) => !isOneOff(endpoint) && !isSecondCopy(endpoint));
     const all = inChosenNetworks(view.state, labeled, (endpoint) => portsOfLabels([endpoint]));
     all.sort((a, b) => b.created.at - a.created.at || (a.id < b.id ? -1 : 1));
     const ids = new Map<string, string>();

@@ -1,7 +1,7 @@
 // Tells which project a service of a network belongs to, and which service a name means. Pure.
 
 import { isOneOff, plainNameOf, projectNameOf, projectOf, serviceNameOf } from '@skein/share';
-import type { FlowPeer } from '@skein/share';
+import { oldestOf, placementOf, type FlowPeer } from '@skein/share';
 import type { EndpointEntry, EntryState } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
 
@@ -12,8 +12,8 @@ function membersIn(state: EntryState, networkId: string): EndpointEntry[] {
 }
 
 /**
- * Returns the service that a name with a project means, such as `app.shop`, or that a plain name
- * means to a client of `ownProject`. Any other name is returned as it is.
+ * Returns the service that a name means to a client of `ownProject`, as the resolver does: `app.shop`
+ * is that of `shop`, and `app` the client's own or else the oldest. Any other name is returned as it is.
  */
 export function meantService(
   state: EntryState,
@@ -21,12 +21,16 @@ export function meantService(
   name: string,
   ownProject?: string,
 ): string {
-  const wanted = [name, `${name}.${ownProject}`];
-  const member = membersIn(state, networkId).findLast((endpoint) => {
+  const owners = membersIn(state, networkId).flatMap((endpoint) => {
     const project = projectNameOf(endpoint);
-    return project !== undefined && wanted.includes(`${plainNameOf(endpoint)}.${project}`);
+    return project ? { endpoint, project, since: placementOf(endpoint)?.since ?? 0 } : [];
   });
-  return (member && serviceNameOf(member)) ?? name;
+  const wanted = [name, `${name}.${ownProject}`];
+  const owner =
+    owners.findLast(({ endpoint, project }) =>
+      wanted.includes(`${plainNameOf(endpoint)}.${project}`),
+    ) ?? oldestOf(owners.filter(({ endpoint }) => endpoint.service === name));
+  return (owner && serviceNameOf(owner.endpoint)) ?? name;
 }
 
 /** Returns both ends of a question, with the target as its source would resolve it. */
@@ -45,19 +49,13 @@ export function meantSides(
   return { from, to: meant(asked.to, source && projectNameOf(source)) };
 }
 
-export function hasSeveralProjects(state: EntryState, networkId: string): boolean {
-  return new Set(membersIn(state, networkId).flatMap((own) => projectOf(own) || [])).size > 1;
-}
-
 /** Returns a function that names a peer's service as rules do: by its plain name and its project. */
 export function projectNamer(state: EntryState, networkId: string): (peer: FlowPeer) => FlowPeer {
   const members = new Map(membersIn(state, networkId).map((own) => [serviceNameOf(own), own]));
-  const isShared = hasSeveralProjects(state, networkId);
   return (peer) => {
     const field = peer.kind === 'service' ? 'name' : 'service';
     const member = members.get(peer[field]);
     const project = member && projectOf(member);
-    if (!project || (!isShared && member.service === peer[field])) return peer;
-    return { ...peer, [field]: member.service, project };
+    return project ? { ...peer, [field]: member.service, project } : peer;
   };
 }

@@ -88,7 +88,7 @@ describe('services', () => {
     it('have a one-off container as a backend only by its alias, and rules match it all the same', async () => {
       const oneOff = { service: 'api', labels: labelsOf({ oneoff: 'True' }) };
       await world.host('h1', { features: ['ports'] });
-      await start('a', { service: 'api' });
+      await start('a', { service: 'api', labels: labelsOf({}) });
       await start('job', oneOff);
       await start('aliased', { ...oneOff, aliases: ['api'] });
       expect(await backends()).toEqual(['a', 'aliased']);
@@ -132,10 +132,6 @@ describe('services', () => {
         { host: 'h1', state: 'live' },
         { host: 'h2', state: 'suspended', reason: 'second_copy' },
       ]);
-      await start('beside', { labels: { 'skein.withheld': 'api.shop' } });
-      const question = { network: 'web', from: 'beside', to: 'api' };
-      const { steps } = await world.domain.explainer.explain(question, context());
-      expect(steps[0]).toMatchObject({ ok: false, detail: expect.stringContaining('second copy') });
     });
   });
 

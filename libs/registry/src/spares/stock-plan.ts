@@ -2,7 +2,7 @@
 // Pure. Idle addresses are spares and those of exited jobs. Only their host can release them (P1),
 // so they are bounded while it is still up.
 
-import type { KeptAs } from '@skein/share';
+import type { KeptAs, Placement } from '@skein/share';
 
 /** Hosts that are down strand at most this part of a pool in idle addresses. */
 const idleFractionOfPool = 1 / 4;
@@ -10,6 +10,7 @@ const idleFractionOfPool = 1 / 4;
 export interface Kept {
   readonly host: string;
   readonly keptAs?: KeptAs | undefined;
+  readonly placement?: Placement | undefined;
   /** When it last changed. */
   readonly revision: number;
 }
@@ -38,6 +39,8 @@ export function planStocks<Item extends Kept>(pool: Pool<Item>): StockPlan<Item>
   const movable = idle.filter(({ host }) => isUp(host));
   const spares = movable.filter(({ keptAs }) => keptAs === 'spare');
   const jobs = movable.filter(({ keptAs }) => keptAs === 'job');
+  // Invariant (P16): the host of a stopped database keeps that service only with its address.
+  const spent = jobs.filter(({ placement }) => !placement?.project || placement.isOneOff);
   const stranded = idle.length - movable.length;
   const budget = Math.max(0, Math.floor(size * idleFractionOfPool) - stranded);
   const unused = Math.max(0, size - used - kept.length + spares.length);
@@ -52,7 +55,7 @@ export function planStocks<Item extends Kept>(pool: Pool<Item>): StockPlan<Item>
   const targets = new Map(users.map((host, at) => [host, Math.ceil((wanted - at) / users.length)]));
   // The newest spares go, because a container has just had them and they should rest.
   const surplus = [...stocks].flatMap(([host, stock]) => stock.slice(targets.get(host) ?? 0));
-  const releases = [...surplus, ...jobs.slice(0, Math.max(0, jobs.length + wanted - budget))];
+  const releases = [...surplus, ...spent.slice(0, Math.max(0, jobs.length + wanted - budget))];
   // Addresses count until their host has released them.
   let room = Math.min(budget - movable.length, unused - spares.length);
   const grants = new Map<string, number>();

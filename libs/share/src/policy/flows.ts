@@ -15,7 +15,7 @@ export const flowPeerSchema = z.object({
   name: z.string(),
   /** Of an endpoint. */
   service: z.string().optional(),
-  /** The Compose project of its service, if the network has several. */
+  /** The Compose project of its service. */
   project: z.string().optional(),
   /** The floating address that was used. `name` is then one of the endpoints that may hold it. */
   floating: z.string().optional(),

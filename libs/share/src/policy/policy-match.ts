@@ -17,7 +17,7 @@ import {
 
 export type SelectedFacts = Pick<
   EndpointFact,
-  'name' | 'aliases' | 'service' | 'shared' | 'labels' | 'device'
+  'name' | 'aliases' | 'service' | 'shared' | 'labels' | 'device' | 'placement'
 >;
 
 export function matches(selector: Selector, endpoint: SelectedFacts): boolean {

@@ -308,6 +308,7 @@ export function newRuleName(rule: UnnamedRule, taken: { has(name: string): boole
       domainOf(selector)?.replace('*', 'any') ??
         selectorKey(selector)
           .replace('device=*', 'devices')
+          .replace(`,label:${composeLabelPrefix}project=`, '.')
           .replace(/(^|,)(service=|name=|device=|label:|outside=|via=)/g, ' '),
       48,
     );

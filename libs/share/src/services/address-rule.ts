@@ -4,12 +4,16 @@
 import type { EndpointFact, ServiceFact } from '../facts';
 import type { HostOptions } from '../host-options';
 import { isOneOff, oneOffLabel } from './compose-labels';
-import { secondCopies } from './copies';
 import { isEnding } from './member-names';
-import { copyLabel, isOptionLabel, optionsOfLabels } from './service-labels';
+import { ownershipOf, withoutOtherOwners, type Ownership } from './name-owners';
+import { isOptionLabel, optionsOfLabels } from './service-labels';
+import { isSecondCopy, type PlacedRecord } from './stored-placement';
 
 /** The fields of an endpoint that the rule reads. */
-export type NameBearer = Pick<EndpointFact, 'host' | 'unready' | 'labels'>;
+export interface NameBearer extends Pick<EndpointFact, 'host' | 'unready' | 'labels'> {
+  readonly isSecondCopy?: boolean | undefined;
+  readonly ownership?: Ownership | undefined;
+}
 
 export interface NameFacts {
   readonly name: string;
@@ -23,9 +27,8 @@ export function needsAddresses(mode: HostOptions['services'], facts: NameFacts):
   if (mode !== 'auto') return mode === 'vip';
   const { name, record, isHostDown } = facts;
   if (record?.options?.hasAddress !== undefined) return record.options.hasAddress;
-  const all = facts.bearers();
-  const seconds = secondCopies(all);
-  const bearers = all.filter((bearer) => !seconds.has(bearer));
+  const serving = facts.bearers().filter((bearer) => !bearer.isSecondCopy);
+  const bearers = withoutOtherOwners(name, serving, ({ ownership }) => ownership);
   const wishes = bearers.map(({ labels }) => addressWishOf(labels, name));
   if (wishes.includes(false)) return false;
   if (wishes.includes(true) || record?.keepsAddress === true) return true;
@@ -33,6 +36,14 @@ export function needsAddresses(mode: HostOptions['services'], facts: NameFacts):
   const isPresent = (bearer: NameBearer): boolean =>
     !isEnding(bearer) && !isOneOff(bearer) && !isHostDown(bearer.host);
   return bearers.filter(isPresent).length > 1;
+}
+
+export function bearerOf(
+  endpoint: PlacedRecord & Pick<EndpointFact, 'host' | 'unready'>,
+): NameBearer {
+  const { host, unready, labels } = endpoint;
+  const placed = { isSecondCopy: isSecondCopy(endpoint), ownership: ownershipOf(endpoint) };
+  return { host, unready, labels: serviceLabelsOf(labels), ...placed };
 }
 
 /** Whether the labels ask for an address or refuse one. Options of an alias need an address. */
@@ -51,8 +62,6 @@ export function hasNoAddressWish(
 
 /** Returns only the labels that this rule and the options of services read. */
 export function serviceLabelsOf(labels: NameBearer['labels'] = {}): NameBearer['labels'] {
-  const read = Object.entries(labels).filter(
-    ([key]) => key === oneOffLabel || key === copyLabel || isOptionLabel(key),
-  );
+  const read = Object.entries(labels).filter(([key]) => key === oneOffLabel || isOptionLabel(key));
   return read.length === 0 ? undefined : Object.fromEntries(read);
 }

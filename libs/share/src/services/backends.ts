@@ -37,7 +37,7 @@ export interface ServiceBackend<Endpoint extends Health = EndpointFact> {
  * and an alias, they ask for its name.
  */
 export function serviceNamesOf(
-  endpoint: Pick<EndpointFact, 'name' | 'service' | 'shared' | 'labels'> & {
+  endpoint: Pick<EndpointFact, 'name' | 'service' | 'shared' | 'labels' | 'placement'> & {
     readonly aliases: readonly string[];
   },
 ): string[] {
@@ -53,7 +53,7 @@ export function serviceNamesOf(
 
 /** Returns each name under which the endpoint may be a backend. */
 export function allNamesOf(
-  endpoint: Pick<EndpointFact, 'name' | 'aliases' | 'service' | 'shared' | 'labels'>,
+  endpoint: Pick<EndpointFact, 'name' | 'aliases' | 'service' | 'shared' | 'labels' | 'placement'>,
 ): string[] {
   return [endpoint.name, ...endpoint.aliases, ...serviceNamesOf(endpoint)];
 }

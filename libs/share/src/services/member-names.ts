@@ -2,9 +2,9 @@
 
 import { givenNames } from '../overlay/given-names';
 import type { EndpointFact } from '../facts';
-import { isOneOff } from './compose-labels';
-import { copyOf } from './copies';
+import { isOneOff, projectOf } from './compose-labels';
 import { hostnameLabel, optionsOfLabels } from './service-labels';
+import { isSecondCopy } from './stored-placement';
 
 type Named = Pick<EndpointFact, 'service' | 'labels'>;
 
@@ -109,16 +109,14 @@ export function unreadyRemedy(
 
 /** Returns each hostname that runs on several hosts, with two of those. */
 export function sharedHostnames(
-  endpoints: readonly (Named & Pick<EndpointFact, 'host' | 'unready'>)[],
+  endpoints: readonly (Named & Pick<EndpointFact, 'host' | 'unready' | 'placement'>)[],
 ): Record<'hostname' | 'first' | 'second', string>[] {
-  const hostsByName = new Map<string, Set<string>>();
-  for (const endpoint of endpoints) {
-    const hostname = hostnameOf(endpoint);
-    if (hostname === undefined || isEnding(endpoint) || copyOf(endpoint)?.turn === 0) continue;
-    hostsByName.set(hostname, (hostsByName.get(hostname) ?? new Set<string>()).add(endpoint.host));
-  }
-  return [...hostsByName].flatMap(([hostname, hosts]) => {
-    const [first, second] = [...hosts].sort();
-    return first === undefined || second === undefined ? [] : { hostname, first, second };
-  });
+  const running = endpoints.filter((endpoint) => !isEnding(endpoint) && !isSecondCopy(endpoint));
+  // A hostname belongs to its project.
+  return [...Map.groupBy(running, projectOf).values()].flatMap((ofProject) =>
+    [...Map.groupBy(ofProject, hostnameOf)].flatMap(([hostname, bearers]) => {
+      const [first, second] = [...new Set(bearers.map(({ host }) => host))].sort();
+      return hostname && first && second ? { hostname, first, second } : [];
+    }),
+  );
 }

@@ -12,23 +12,22 @@ import { localPortsLabel, runtimePortsLabel } from './published-port';
 type Labels = Readonly<Record<string, string>>;
 
 const prefix = 'skein.';
-/** Says whether a service that keeps data may have backends on several hosts. */
+/** Names the hosts on which a service may run, or selects them by their labels. */
+export const hostsOfServiceLabel = 'skein.hosts';
+/** Lets a service run on all hosts. */
 export const spreadLabel = 'skein.spread';
-/** Says that a service is meant to differ between its hosts, and so to have several. */
+/** Says that the settings of a service are meant to differ between its hosts. */
 export const differsLabel = 'skein.differs-by-host';
-/** The agent notes its decisions about a container in these. See projects.ts and copies.ts. */
-export const apartLabel = 'skein.apart';
-export const copyLabel = 'skein.copy';
-export const withheldLabel = 'skein.withheld';
-/** The container keeps data, and serves without a turn although nobody has asked for that. */
-export const noTurnLabel = 'skein.was-spread';
+/** 0.8.0 has stored a placement in these labels. See stored-placement.ts. */
+export const earlierApartLabel = 'skein.apart';
+export const earlierCopyLabel = 'skein.copy';
+const earlierLabels = ['skein.withheld', 'skein.was-spread', 'skein.short-names'];
 /** The agent notes the hostname in this label, if the user has chosen one. */
 export const hostnameLabel = 'skein.hostname';
 /** The agent notes in this label which labels of the image it has left out. */
 export const ignoredImageLabel = 'skein.ignored-of-image';
-/** The agent notes in these labels whose rootless container it is. See users.ts. */
+/** The agent notes in this label whose rootless container it is. See users.ts. */
 export const userLabel = 'skein.user';
-export const shortNamesLabel = 'skein.short-names';
 /** And in this one why it has left out a label of that user. */
 export const refusedLabel = 'skein.refused';
 const booleans: ReadonlyMap<string, boolean> = new Map([
@@ -57,6 +56,7 @@ const otherLabels = new Map<string, (value: string) => unknown>([
   ['skein.health', (value) => oneOf(value, ['ignore'])],
   [publishLabel, parsePorts],
   [allowAddressLabel, (value) => parseAllowedList([value])],
+  [hostsOfServiceLabel, (value) => value.trim() || fail('it names no host')],
   [spreadLabel, demandSwitch],
   [differsLabel, demandSwitch],
 ]);
@@ -66,12 +66,10 @@ const ofAgent = [
   localPortsLabel,
   ignoredOptionsLabel,
   hostnameLabel,
-  apartLabel,
-  copyLabel,
-  withheldLabel,
-  noTurnLabel,
   userLabel,
-  shortNamesLabel,
+  earlierApartLabel,
+  earlierCopyLabel,
+  ...earlierLabels,
 ];
 
 export const isOptionLabel = (key: string): boolean => optionLabel.test(key);

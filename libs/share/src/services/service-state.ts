@@ -9,7 +9,8 @@ import {
   type ServiceBackend,
 } from './backends';
 import { projectOf } from './compose-labels';
-import { secondCopies } from './copies';
+import { ownershipOf, withoutOtherOwners } from './name-owners';
+import { isSecondCopy } from './stored-placement';
 import { hashService, zeroHash, type Hash } from '../digest';
 import type { EndpointFact, Facts, HostFact } from '../facts';
 import type { SharedService } from '../item-schemas';
@@ -20,7 +21,7 @@ import { stampOf } from '../stamp';
 import type { SharedPort } from './published-port';
 import { labeledService } from './service-labels';
 import type { ServiceOptions } from './service-options';
-import { hasNoAddressWish, needsAddresses } from './address-rule';
+import { bearerOf, hasNoAddressWish, needsAddresses } from './address-rule';
 
 /** Twice the limit of a service, for a redeploy. It keeps an item smaller than a message. */
 const maxSharedBackends = 2_000;
@@ -81,7 +82,8 @@ export class ServiceState<Of extends Facts = Facts> {
     return needsAddresses(mode, {
       name,
       record,
-      bearers: () => [...members.values(), ...(holder && !members.has(holder.id) ? [holder] : [])],
+      bearers: () =>
+        [...members.values(), ...(holder && !members.has(holder.id) ? [holder] : [])].map(bearerOf),
       isHostDown: (id) => around.host(id)?.state !== 'up',
     });
   }
@@ -99,8 +101,11 @@ export class ServiceState<Of extends Facts = Facts> {
     const ofProject = all.filter(
       (endpoint) => project === undefined || projectOf(endpoint) === project,
     );
-    const seconds = secondCopies(ofProject);
-    const endpoints = ofProject.filter((endpoint) => !seconds.has(endpoint));
+    const seconds = ofProject.filter(isSecondCopy);
+    const serving = ofProject.filter((endpoint) => !isSecondCopy(endpoint));
+    const stopped = () =>
+      project === undefined ? this.around.keptOf(this.networkId).values() : [];
+    const endpoints = withoutOtherOwners(asked ?? name, serving, ownershipOf, stopped);
     // Among backends that differ, the newest decides, so that a redeploy changes the options.
     const byAge = endpoints.toSorted((a, b) => (a.created?.at ?? 0) - (b.created?.at ?? 0));
     const { isRole, options: labeled } = labeledService(

@@ -78,6 +78,9 @@ export class KeepsRunning {
     const { spec, error } = container;
     // A start that has failed for lack of an agent must be repeated, which `look` checks.
     if (!this.owed.has(container) || /skein\.sock|empty body|host_draining/.test(error)) return;
+    // The checker of P16 judges where the service of a project may start.
+    if (spec.project !== undefined && error.includes('service_elsewhere'))
+      return void this.owed.delete(container);
     this.world.violations.report(
       'P12',
       `${spec.name} has run on ${host.id}, and is refused: ${error}`,

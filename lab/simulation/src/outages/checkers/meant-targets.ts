@@ -1,5 +1,5 @@
 // Checks P16: a name leads a container into no other project that has a service of that name, and
-// to the copies of one host if the service keeps data. It judges by the engines' containers.
+// only to the hosts that the operator has named for that service.
 
 import { targetsIn } from '@skein/dataplane';
 import { lookUp, stoppedContainers, Zone } from '@skein/names';
@@ -8,6 +8,7 @@ import { netnsPrefix } from '../../system/host';
 import { addressesOf, type Container } from '../docker/container';
 import type { DockerHost } from '../docker/docker-host';
 import type { CheckedWorld } from './checked-world';
+import type { NamedHosts } from './named-hosts';
 
 export interface Target {
   readonly host: string;
@@ -15,7 +16,10 @@ export interface Target {
 }
 
 export class MeantTargets {
-  constructor(private readonly world: Pick<CheckedWorld, 'hosts' | 'violations'>) {}
+  constructor(
+    private readonly world: Pick<CheckedWorld, 'hosts' | 'violations'>,
+    private readonly named: NamedHosts,
+  ) {}
 
   /** Returns the running containers to which the client's host leads a name. */
   reached(host: DockerHost, client: Container, name: string): Target[] {
@@ -34,7 +38,7 @@ export class MeantTargets {
         return { ...service, serving: serving.flatMap(({ addresses }) => addresses) };
       });
     const zone = new Zone(network, endpoints, balanced);
-    const stopped = stoppedContainers(committed.share, (id) => !!current.endpoint(id));
+    const stopped = stoppedContainers(committed.share, current);
     zone.stopped.replace(stopped.get(networkId) ?? []);
     const view = { home: zone, others: [], forwards: true, asker: client.run?.sandbox };
     const answer = lookUp({ name, type: 'A' }, view, 0);
@@ -49,13 +53,13 @@ export class MeantTargets {
     );
   }
 
-  /** Call it while no container is starting or stopping. */
-  look(): void {
+  /** Call it while no container is starting or stopping. A host that is cut off knows no better. */
+  look(isInformed: (hostId: string) => boolean): void {
     const all = this.all();
-    const ofProjects = all.filter(({ container }) => container.spec.project !== undefined);
+    const ofProjects = all.filter(({ container }) => this.named.isKnown(container));
     const names = new Set(ofProjects.map(({ container }) => container.spec.service));
     for (const { host, container: client } of all.filter(({ container }) => container.run)) {
-      for (const name of names) {
+      for (const name of isInformed(host) ? names : []) {
         const targets = this.reached(this.world.hosts.get(host)!, client, name);
         const hasOwn = ofProjects.some(
           ({ container: { spec } }) =>
@@ -63,10 +67,8 @@ export class MeantTargets {
         );
         const projects = new Set(targets.map(({ container }) => container.spec.project));
         if (hasOwn) projects.add(client.spec.project);
-        const copies = new Set(
-          targets.flatMap((to) => (to.container.spec.hasVolume ? to.host : [])),
-        );
-        if (projects.size <= 1 && copies.size <= 1) continue;
+        const areMeant = targets.every(({ container }) => this.named.isMeant(container));
+        if (projects.size <= 1 && areMeant) continue;
         const places = targets.map((to) => `${to.container.spec.name} on ${to.host}`).join(', ');
         this.world.violations.report(
           'P16',

@@ -14,7 +14,6 @@ import type { EngineObserver } from '../docker/engine';
 import type { CheckedWorld } from './checked-world';
 import { KeepsNetwork } from './keeps-network';
 import { KeepsRunning } from './keeps-running';
-import { Moves } from './moves';
 import { PeersFollow } from './peers-follow';
 import { PushedShares } from './pushed-shares';
 
@@ -24,7 +23,6 @@ const unplugging: ReadonlySet<string> = new Set(['namespace', 'link', 'interface
 export class OutageCheckers {
   readonly keepsRunning: KeepsRunning;
   readonly keepsNetwork: KeepsNetwork;
-  readonly moves: Moves;
   readonly peersFollow: PeersFollow;
   readonly policies: Policies;
   private readonly pushed: PushedShares;
@@ -53,7 +51,6 @@ export class OutageCheckers {
     this.pushed = new PushedShares(checked);
     this.keepsRunning = new KeepsRunning(checked);
     this.keepsNetwork = new KeepsNetwork(checked);
-    this.moves = new Moves(checked, this.pushed);
     this.peersFollow = new PeersFollow(checked, this.pushed);
     this.oneHolder = new OneHolder(violations, committed, () => informed.values());
     this.noClearFrames = new NoClearFrames(violations, committed, this.current);
@@ -115,7 +112,6 @@ export class OutageCheckers {
           hasHadPush: pushed.hasHadPush(host()),
         });
         this.keepsNetwork.look(host());
-        this.moves.started(host(), container);
       },
       failed: (container) => {
         record(`${id} ${container.spec.name} fails to start: ${container.error}`);
@@ -135,7 +131,6 @@ export class OutageCheckers {
   misinformed(host: DockerHost): void {
     for (const hosts of [this.informed, this.current]) hosts.delete(host.id);
     this.keepsRunning.excuse(host);
-    this.moves.forget(host);
     this.dataPlane.harmed(host.id);
     this.policies.harmed(host.id);
   }
@@ -168,7 +163,6 @@ export class OutageCheckers {
     this.skipsStages &&= this.current.size < this.informed.size;
     this.keepsRunning.look(({ agent }) => agent?.endpoints.cluster.isDrained === true);
     this.peersFollow.look();
-    this.moves.look();
     if (this.hasKernelChanged)
       for (const checker of [this.dataPlane, this.policies]) checker.look();
     this.hasKernelChanged = false;

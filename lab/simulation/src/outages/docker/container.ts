@@ -6,8 +6,6 @@ export interface ContainerSpec {
   readonly service: string;
   /** Its Compose project. */
   readonly project?: string;
-  /** It writes to a volume. */
-  readonly hasVolume?: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly aliases?: readonly string[];
   /** As with `--mac-address` and `--ip`. */
@@ -53,7 +51,10 @@ export interface Container {
 }
 
 export function labelsOf({ spec }: Container): object {
-  const project = spec.project && { 'com.docker.compose.project': spec.project };
+  // The containers of no project have the same names on all hosts.
+  const project = spec.project
+    ? { 'com.docker.compose.project': spec.project }
+    : { 'skein.spread': 'true' };
   return { ...spec.labels, ...project, 'com.docker.compose.service': spec.service };
 }
 

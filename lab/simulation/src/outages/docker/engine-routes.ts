@@ -57,7 +57,6 @@ function list(
       Names: [`/${container.spec.name}`],
       State: container.listed.state,
       Labels: labelsOf(container),
-      Mounts: mountsOf(container),
       NetworkSettings: settingsOf(engine, container),
     }));
 }
@@ -75,14 +74,9 @@ function inspection(engine: Engine, container: Container): object {
       Health: { Status: isHealthy ? 'healthy' : 'unhealthy' },
     },
     Config: { Image: spec.service, Labels: labelsOf(container), ExposedPorts: { '80/tcp': {} } },
-    Mounts: mountsOf(container),
     HostConfig: { RestartPolicy: { Name: spec.isJob ? 'no' : 'unless-stopped' } },
     NetworkSettings: settingsOf(engine, container),
   };
-}
-
-function mountsOf({ spec }: Container): object[] {
-  return spec.hasVolume ? [{ Type: 'volume', Destination: '/data', RW: true }] : [];
 }
 
 function settingsOf({ networks }: Engine, { spec, listed }: Container): object {

@@ -1,6 +1,5 @@
 // Attaches and detaches this host's endpoints, for all container runtimes. `chooseAddresses` decides
 // which addresses a container gets, and each call becomes an input for their use.
-// The waits here only bound how long a runtime is kept waiting for the other hosts (P6, P12).
 //
 // An attach has two steps, so that a runtime can go on while the hosts program the endpoint.
 
@@ -14,7 +13,7 @@ import {
   type ShareNetwork,
 } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
-import { atMost, elapsed, type Waiters } from '@skein/basics';
+import { elapsed, type Waiters } from '@skein/basics';
 import { canonicalJson } from '@skein/share';
 import { chooseAddresses, hasRun, idleUses, isGivenUp, isGuessed } from '@skein/uses';
 import {
@@ -28,7 +27,7 @@ import {
 } from '@skein/uses';
 import * as z from 'zod';
 import type { HostStatus } from '../managers/host-status';
-import { isFenced, keyOf, type CurrentShare } from '../share/current-share';
+import { keyOf, type CurrentShare } from '../share/current-share';
 import {
   ClusterAccess,
   answerMs,
@@ -53,33 +52,27 @@ import { lastTryMs, RegistryAttaches } from './registry-attaches';
 import type { AttachRequest, CommittedEndpoint } from './registry-attaches';
 import { overdueMs, type UseReports } from '../managers/use-reports';
 import { IdleAddresses, macForNew } from './idle-addresses';
+import { finishAloneMs, HostWaits, managerPollMs, storeWaitMs } from './host-waits';
+import type { HostWaitsOptions } from './host-waits';
+import { StartAdmission } from './start-admission';
 
 export type DetachRequest = Omit<RequestOf<typeof detachOwnContract>, 'host' | 'keeps'>;
 
 export interface HostEndpointsOptions extends ClusterAccessOptions {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly committed: Pick<ShareIntake, 'isKnown' | 'revision' | 'share'>;
-  readonly current: Pick<CurrentShare, 'share' | 'endpoint'>;
+  readonly current: Pick<CurrentShare, 'share' | 'endpoint' | 'newlyKept'>;
   readonly status: Pick<HostStatus, 'faults'>;
   readonly ledger: { release(endpointId: string): void };
   readonly mailbox: { program(): Promise<unknown> };
   readonly waiters: Waiters;
   readonly own: OwnUses;
   readonly reports: UseReports;
-  /** `told` resolves when the other hosts of the network have programmed this host's statement. */
-  readonly exchange: { told(networkId: string, waitMs: number): Promise<void> };
+  readonly exchange: HostWaitsOptions['exchange'];
   readonly logger: Logger;
 }
 
 const sharePollMs = 200;
-const descriptionWaitMs = 3_000;
-/** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
-const storeWaitMs = 1_500;
-/** How long it then waits for a silent host, which may be the manager that has just failed. */
-const peersWaitMs = 300;
-/** A start without a manager needs this much of its limit for the other hosts and its runtime. */
-const finishAloneMs = 5_000;
-const managerPollMs = 200;
 
 /** By this text in a container's error, the agent knows that it must repeat the start. */
 export const repeatedStartText =
@@ -93,12 +86,12 @@ export class UsedIdError extends SkeinError {
 }
 
 export class HostEndpoints {
-  /** The hosts that this host does not reach. */
-  lostHosts: ReadonlySet<string> = new Set();
   readonly side: ClusterSide;
   readonly cluster: ClusterAccess;
   readonly attaches: RegistryAttaches;
+  readonly admission: StartAdmission;
   readonly #idle: IdleAddresses;
+  readonly #waits: HostWaits;
 
   constructor(private readonly options: HostEndpointsOptions) {
     const { messenger, committed, current, status } = options;
@@ -114,25 +107,17 @@ export class HostEndpoints {
     const dependencies = { ...options, side: this.side, cluster: this.cluster };
     this.#idle = new IdleAddresses(dependencies);
     this.attaches = new RegistryAttaches(dependencies);
+    this.#waits = new HostWaits({ ...dependencies, attaches: this.attaches });
+    this.admission = new StartAdmission({
+      ...dependencies,
+      describe: (description) => this.describe(description),
+      untilKnown: (endpoint, limit) => this.#waits.untilKnown(endpoint, limit),
+    });
   }
 
   /** The endpoints that this host keeps for stopped containers, the last to stop first. */
   get stopped(): readonly OwnEndpoint[] {
     return this.options.own.stopped.filter((use) => keptAs(use) !== 'spare');
-  }
-
-  /** The endpoints of all hosts as the store has them, with those of stopped containers. */
-  get stored(): readonly ShareEndpoint[] {
-    return this.options.committed.share.endpoints;
-  }
-
-  /** The containers that have addresses on this host, or have had them. */
-  get containers(): { networkId: string; name: string; isRunning: boolean }[] {
-    return this.options.own.records.flatMap((own) =>
-      own.container
-        ? { ...own.container, networkId: own.networkId, isRunning: isRunning(own) }
-        : [],
-    );
   }
 
   /** Whether this host has had a container of this name in the network, and may have it again. */
@@ -252,6 +237,7 @@ export class HostEndpoints {
       isGuessed: isGuess,
     };
     this.#demandFree(networkId, facts.mac);
+    if (kept !== undefined && keptAs(kept) !== 'spare') this.admission.resume(id, kept);
     return own.apply(choice.use, { kind: 'start', facts });
   }
 
@@ -341,144 +327,12 @@ export class HostEndpoints {
    * rejects, the endpoint stays attached.
    */
   async waitUntilPlugged(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { own } = this.options;
     const { endpointId: id, containers = [], isGuess, addresses } = request;
     await this.#demandShareFor(id, limit);
-    const known = own.find(id);
-    // The attach of a new container has an answer. Without one, the host has given the addresses.
-    if (known !== undefined && !this.attaches.has(id)) {
-      await this.#reachHosts(id, limit, (whileUp) => this.attaches.waitForHosts(request, whileUp));
-      this.#demandPlugged(id);
-    } else await this.#waitForNewGrant(request, limit);
+    await this.#waits.untilPlugged(request, limit);
     const [container] = containers;
     if (container !== undefined && isGuess !== true)
       this.name(id, { ...container, isFixed: addresses !== undefined });
-  }
-
-  /**
-   * Only the registry can tell other hosts of a new grant, so this waits through a failover (P6).
-   * Invariant (P12): after that, a grant that this host has is enough for the container to start.
-   */
-  async #waitForNewGrant(request: AttachRequest, limit: TimeLimit): Promise<void> {
-    const { own, time } = this.options;
-    const { endpointId: id } = request;
-    const mayGoOn = (): boolean => {
-      const use = own.running(id);
-      return use !== undefined && !isFenced(this.side.share(), use.networkId);
-    };
-    let isWaiting = true;
-    const whileWaiting = { remainingMs: () => (isWaiting ? limit.remainingMs() : 0) };
-    const answered = this.attaches.waitForHosts(request, whileWaiting).then(() => true);
-    try {
-      while (isWaiting) {
-        if (await atMost(time, managerPollMs, answered)) return;
-        isWaiting = !this.#mustFinishAlone(limit) || !mayGoOn();
-      }
-    } catch (thrown) {
-      if (!mayGoOn() || !isForLackOfManager(thrown, this.#whileManagerAnswers(limit))) throw thrown;
-    }
-    await this.#tellHosts(this.#demandRunning(id).networkId);
-    this.#demandPlugged(id);
-  }
-
-  /**
-   * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
-   * the store does not get it in time, they are told directly.
-   */
-  async #reachHosts(
-    id: string,
-    limit: TimeLimit,
-    byRegistry: (limit: TimeLimit) => Promise<unknown>,
-  ): Promise<void> {
-    const { own, reports, waiters } = this.options;
-    const known = this.#demandRunning(id);
-    await reports.settled(known, storeWaitMs);
-    this.#demandRunning(id);
-    if (!own.aheadKeys.has(keyOf(known)) && this.cluster.hasManager) {
-      const whileUp = this.#whileManagerAnswers(limit);
-      // A request to a lost manager ends only with its timeout, which the runtime cannot spare.
-      const lost = waiters.until(() => !this.cluster.hasManager, registryTimeoutMs);
-      const answered = byRegistry(whileUp).then(() => false);
-      try {
-        const isLost = await Promise.race([answered, lost]);
-        if (!isLost) return void (await answered);
-      } catch (thrown) {
-        // A manager that is lost or too slow does not keep the container from starting.
-        if (!isForLackOfManager(thrown, whileUp)) throw thrown;
-      }
-    }
-    await this.#tellHosts(known.networkId);
-  }
-
-  /** Whether a call has no more time to wait for the managers to return. */
-  #mustFinishAlone(limit: TimeLimit): boolean {
-    return !this.cluster.hasManager && limit.remainingMs() < finishAloneMs;
-  }
-
-  #whileManagerAnswers(limit: TimeLimit): TimeLimit {
-    return { remainingMs: () => (this.cluster.hasManager ? limit.remainingMs() : 0) };
-  }
-
-  /** Programs this host, and waits until the other hosts have programmed its statement. */
-  async #tellHosts(networkId: string): Promise<void> {
-    const { mailbox, exchange } = this.options;
-    await mailbox.program();
-    await exchange.told(networkId, peersWaitMs);
-  }
-
-  /** Notes that the start has ended. Throws the kernel's reason if the interface is missing. */
-  #demandPlugged(id: string): void {
-    const { own, status } = this.options;
-    own.apply(this.#demandRunning(id), { kind: 'plugged' });
-    const fault = status.faults.find(({ endpointId }) => endpointId === id);
-    if (fault !== undefined) throw new SkeinError('program_failed', fault.message);
-  }
-
-  /** Throws the registry's reason if it has refused the start. */
-  #demandRunning(id: string): OwnEndpoint {
-    const { own, reports } = this.options;
-    const known = own.running(id);
-    if (known !== undefined) return known;
-    const refusal = reports.answerFor(id)?.refusal;
-    if (refusal !== undefined) throw refusal;
-    // The runtime's release for a start that the drain has refused can hit the next start.
-    throw this.cluster.isDrained
-      ? new SkeinError('host_draining', 'This host is drained and accepts no new endpoints')
-      : new SkeinError('unavailable', 'The store has taken the addresses from this host');
-  }
-
-  /**
-   * For a network with rules: reports the names and labels of a container that has not started yet, and waits until the hosts know which
-   * rules match it. Never rejects: the container then starts all the same, and is refused until its runtime reports it (P10).
-   */
-  async introduce(
-    endpoint: Pick<CommittedEndpoint, 'id' | 'networkId'>,
-    find: () => Promise<Partial<Description> | undefined>,
-    limit: TimeLimit,
-  ): Promise<void> {
-    const { hostId: host, logger } = this.options;
-    try {
-      const found = await find();
-      if (found === undefined) return;
-      await this.describe({ ...found, host, network: endpoint.networkId, endpointId: endpoint.id });
-      await this.untilKnown(endpoint, limit);
-    } catch (thrown) {
-      const facts = { endpoint: endpoint.id, fault: String(thrown) };
-      logger.warn(facts, 'the labels of a container are not known before its start');
-    }
-  }
-
-  /** Waits until the other hosts of its network have the last description of an endpoint. */
-  untilKnown(
-    { id: endpointId, networkId: network }: Pick<CommittedEndpoint, 'id' | 'networkId'>,
-    limit: TimeLimit,
-  ): Promise<void> {
-    const body = { host: this.options.hostId, network, endpointId, waitMs: descriptionWaitMs };
-    const waitForHosts = ({ messenger }: ClusterSide, timeoutMs: number) =>
-      messenger.request(describeOwnContract, body, { timeoutMs });
-    return this.#reachHosts(endpointId, limit, (whileUp) =>
-      this.cluster.ask(waitForHosts, whileUp),
-    );
   }
 
   /** Takes running containers out of their services, and waits until the other hosts have done that. Never rejects. */
@@ -488,7 +342,7 @@ export class HostEndpoints {
     const limit = { remainingMs: () => endMs - time.monotonicMs() };
     const tell = async ({ id, networkId }: OwnEndpoint): Promise<void> => {
       await this.describe({ host, network: networkId, endpointId: id, readiness: 'stopping' });
-      await this.untilKnown({ id, networkId }, limit);
+      await this.#waits.untilKnown({ id, networkId }, limit);
     };
     const running = own.records.filter((each) => isRunning(each) && isStopping(each));
     // A container may end meanwhile.
@@ -500,6 +354,7 @@ export class HostEndpoints {
     const { own } = this.options;
     const known = own.running(endpointId);
     if (known === undefined) return;
+    this.admission.arrived(endpointId);
     const isSame = known.container?.name === container.name;
     const named = { ...(isSame ? known.container : { isJob: true }), ...container };
     if (!isGuessed(known) && canonicalJson(named) === canonicalJson(known.container)) return;
@@ -530,6 +385,7 @@ export class HostEndpoints {
     let use = own.running(endpointId);
     if (use === undefined)
       throw new SkeinError('endpoint_not_found', `Endpoint '${endpointId}' not found`);
+    if (said.labels) Object.assign(said.labels, this.admission.labelsForEarlierRegistry(use, said));
     const facts = { description: merged(use.description, said) };
     const stored = own.aheadKeys.has(keyOf(use)) ? undefined : own.stored(keyOf(use));
     // The store lacks a service for which it had no address, so that is tried again.
@@ -550,6 +406,7 @@ export class HostEndpoints {
     const { hostId: host, own, reports, mailbox, ledger } = this.options;
     const { endpointId: id, waitMs = 0 } = request;
     this.attaches.forget(id);
+    this.admission.forget(id);
     await this.cluster.reached;
     // After a power cut, Docker detaches its former endpoints at once. Only the share tells that their addresses are kept (P12).
     await this.#shareKnown(limit ?? noLimit);
@@ -574,6 +431,12 @@ export class HostEndpoints {
     if (waitMs > 0) await mailbox.program();
   }
 
+  /** A stopped container that has got another name no longer keeps the former one (P16). */
+  renameStopped(use: OwnEndpoint, name: string): void {
+    const description = { ...use.description, name };
+    this.options.own.apply(use, { kind: 'describe', facts: { description } });
+  }
+
   /** To be called when a stopped container has been removed. */
   giveBack(endpointId: string): Promise<void> {
     return this.#idle.giveBack(endpointId);
@@ -595,9 +458,4 @@ export class HostEndpoints {
       return false;
     }
   }
-}
-
-/** Whether a request has failed only because the managers are lost, or too slow for `limit`. */
-function isForLackOfManager(thrown: unknown, limit: TimeLimit): boolean {
-  return limit.remainingMs() < lastTryMs && mayPass(SkeinError.from(thrown));
 }

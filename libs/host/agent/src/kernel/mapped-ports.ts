@@ -24,7 +24,7 @@ export function withoutMappedPorts(
     if (holder === undefined) return true;
     first ??= fault(
       'port_in_use.container',
-      { ...own, name: givenNames(holder).name },
+      { ...own, name: holder.sharedName ?? givenNames(holder).name },
       { ...about, port: own.port },
     );
     return false;

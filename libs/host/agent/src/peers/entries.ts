@@ -25,10 +25,18 @@ export function entriesFor(receiver: Receiver, own: OwnUses, committed: ShareInt
     const stored = own.stored(key);
     if (use.networkId !== networkId || (stored === undefined && !grants.has(address))) return [];
     const stamps = stampsToTell(grants.get(address), use.stamp);
-    const { endpoint, services, checks, labels } =
+    const { endpoint, kept, services, checks, labels } =
       (stored && newerUseOf(use, stored, committed)) ?? {};
     return [
-      { address, ...stamps, endpoint: endpoint && forOthers(endpoint), services, checks, labels },
+      {
+        address,
+        ...stamps,
+        endpoint: endpoint && forOthers(endpoint),
+        kept,
+        services,
+        checks,
+        labels,
+      },
     ];
   });
   return isEntry ? publishedEntries(entries, receiver, committed) : entries;

@@ -7,6 +7,7 @@ import type { Share, ShareEndpoint, ShareNetwork, ShareService } from '@skein/co
 import type { ItemChange, Member } from '@skein/dataplane';
 import { withoutPrefix } from '@skein/ip';
 import { withNewerBackends, withNewerRoutes, type NewerUse } from './newer-uses';
+import { withSecondCopies } from './placements';
 import type { ShareChanges, ShareIntake } from './share-intake';
 
 export interface UseSource {
@@ -60,6 +61,7 @@ export function isFenced({ networks }: Share, networkId: string): boolean {
 
 export class CurrentShare {
   #corrected: Corrected = { endpoints: new Map(), services: new Map(), networks: new Map() };
+  #newlyKept: readonly ShareEndpoint[] = [];
   #revived: readonly string[] = [];
   #members: readonly Member[] = [];
   /** The networks in which this host has attached or kept endpoints. Of the others it only publishes ports. */
@@ -76,6 +78,11 @@ export class CurrentShare {
     const { share } = this.committed;
     if (this.#share?.of !== share) this.#share = { of: share, corrected: this.#correct(share) };
     return this.#share.corrected;
+  }
+
+  /** The stopped containers whose names the committed share lacks. */
+  get newlyKept(): readonly ShareEndpoint[] {
+    return this.#newlyKept;
   }
 
   /** The hosts with attached or kept endpoints in each network. They change only with a whole share. */
@@ -107,7 +114,9 @@ export class CurrentShare {
     const before = this.#corrected;
     const wereRevived = this.#revived;
     this.#revived = sources.flatMap((source) => source.revived?.() ?? []).sort();
-    const after = this.#itemsOf(sources.flatMap((source) => source.newerUses()));
+    const newerUses = sources.flatMap((source) => source.newerUses());
+    this.#newlyKept = newerUses.flatMap(({ kept }) => kept ?? []);
+    const after = this.#itemsOf(withSecondCopies(newerUses, committed.share));
     this.#corrected = {
       endpoints: withSameObjects(after.endpoints, before.endpoints),
       services: withSameObjects(after.services, before.services),

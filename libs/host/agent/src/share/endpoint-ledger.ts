@@ -166,7 +166,7 @@ export class EndpointLedger {
 function faultOf({ endpoint, network }: LedgerEntry): Fault {
   const { id: endpointId, addresses } = endpoint;
   const values = {
-    name: givenNames(endpoint).name,
+    name: endpoint.sharedName ?? givenNames(endpoint).name,
     network,
     addresses: addresses.map(withoutPrefix).join(', '),
   };

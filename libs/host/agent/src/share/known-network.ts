@@ -48,7 +48,7 @@ export class KnownNetwork {
   /** The address is granted to `host`, or this is an entry host that knows no holder of it. */
   newerUseOf(
     host: string,
-    { address, endpoint: told, services = [], checks, labels }: Entry,
+    { address, endpoint: told, kept, services = [], checks, labels }: Entry,
   ): NewerUse {
     const holder = this.holders.get(address);
     const isKnown = (service: ShareService): boolean =>
@@ -58,6 +58,7 @@ export class KnownNetwork {
       networkId: this.networkId,
       replaces: holder?.id,
       endpoint: told && this.#accepted(host, address, told, holder),
+      ...(kept && holder && { kept: { ...kept, host, networkId: this.networkId } }),
       services: this.#services.filter(isKnown).map(({ name }) => name),
       checks,
       labels,

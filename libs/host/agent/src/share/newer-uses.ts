@@ -21,6 +21,8 @@ export interface NewerUse {
   readonly replaces: string | undefined;
   /** Absent: no container runs there. */
   readonly endpoint?: ShareEndpoint | undefined;
+  /** Its container has stopped, and the store does not have its names. */
+  readonly kept?: ShareEndpoint | undefined;
   /** The names of the services whose backend it is. */
   readonly services?: string[] | undefined;
   readonly checks?: EndpointFact['checks'];

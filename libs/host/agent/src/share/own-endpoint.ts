@@ -43,10 +43,12 @@ export function shownUse(stored: ShareEndpoint): OwnEndpoint {
 }
 
 /** A restored store must also learn of stopped containers, which may start at any time (P1). */
-export function stoppedItem(own: OwnEndpoint, host: string): ShareEndpoint {
+export function stoppedItem(own: OwnEndpoint, host: string, stored?: ShareEndpoint): ShareEndpoint {
   const { id, networkId, mac, addresses, engine, stamp: use } = own;
   const names = { name: unnamed(id), aliases: [], unready: 'stopped' as const };
-  return { id, networkId, host, mac, addresses, use, ...names, ...(engine && { engine }) };
+  const placement = stored?.placement;
+  const optional = { ...(engine && { engine }), ...(placement && { placement }) };
+  return { id, networkId, host, mac, addresses, use, ...names, ...optional };
 }
 
 /** Returns one description that has the effect of both. */

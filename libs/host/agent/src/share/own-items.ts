@@ -7,17 +7,22 @@ import {
   allowedByLabel,
   egressGroupsOf,
   groupsOf,
+  isSameService,
+  isSecondCopyItem,
+  keptEndpoint,
+  ownershipOfItem,
   projectOf,
   SelectorIndex,
   serviceLabelsOf,
   serviceNameOf,
   sharedEndpoint,
-  withoutOwnedName,
+  withoutOtherOwners,
   type EndpointFact,
 } from '@skein/share';
-import { isRunning } from '@skein/uses';
+import { isRunning, keptAs } from '@skein/uses';
 import { holdsFloating } from './current-share';
 import type { NewerUse } from './newer-uses';
+import { namesakesIn, placementOfUse } from './placements';
 import type { ShareIntake } from './share-intake';
 import { isComplete, unnamed, type OwnEndpoint } from './own-endpoint';
 
@@ -27,7 +32,8 @@ export function newerUseOf(
   committed: ShareIntake,
 ): NewerUse {
   const { networkId, description } = own;
-  if (!isRunning(own)) return { networkId, replaces: stored.id };
+  if (!isRunning(own))
+    return { networkId, replaces: stored.id, ...keptFieldOf(own, stored, committed.share) };
   const endpoint = itemOf(own, stored, committed.share);
   const services = (committed.share.services ?? [])
     .filter((service) => service.networkId === networkId && isOfProject(own, service))
@@ -37,11 +43,29 @@ export function newerUseOf(
   return { networkId, replaces: stored.id, endpoint, services, ...facts };
 }
 
+/** Invariant (P16): a stopped container keeps its names and its service, also without a manager. */
+function keptFieldOf(
+  own: OwnEndpoint,
+  stored: ShareEndpoint,
+  share: Share,
+): Pick<NewerUse, 'kept'> {
+  const { id, networkId, addresses, mac, stamp: use, description: said = {} } = own;
+  if (own.state !== 'stopped' || keptAs(own) === 'spare' || said.name === undefined) return {};
+  const placement = placementOfUse(own, stored, share);
+  if (placement === undefined || (stored.placement && isSameService(stored.placement, placement)))
+    return {};
+  const { name, aliases = [], service, labels } = said;
+  const names = { name, aliases, service, labels, placement };
+  return {
+    kept: keptEndpoint({ id, networkId, host: stored.host, addresses, mac, use, ...names }),
+  };
+}
+
 /** Whether the service needs an address, and no manager has given it one yet. */
 export function lacksAddress(
   { networks, services = [] }: Share,
   networkId: string,
-  endpoint: Pick<EndpointFact, 'service' | 'labels'> = {},
+  endpoint: Pick<EndpointFact, 'service' | 'labels' | 'placement'> = {},
 ): boolean {
   const name = serviceNameOf(endpoint);
   const network = networks.find(({ id }) => id === networkId);
@@ -62,8 +86,8 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   const base = stored.id === id && !stored.isKept ? stored : undefined;
   const names = base && givenNames(base);
   const { readiness = base?.unready ?? 'ready', listings = base?.listings } = said;
-  const name = said.name ?? names?.name ?? unnamed(id);
-  const aliases = withoutOwnedName(said.aliases ?? names?.aliases ?? [], said);
+  const name = said.name ?? base?.sharedName ?? names?.name ?? unnamed(id);
+  const aliases = said.aliases ?? names?.aliases ?? [];
   const allowed = (network ? allowedByLabel(network, said.labels) : []).filter(
     (text) => text.includes('/') || holdsFloating(share, stored, text),
   );
@@ -74,6 +98,7 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
     mac,
     engine,
     use: own.stamp,
+    placement: placementOfUse(own, stored, share),
     checks: said.checks,
     addresses: base?.addresses ?? own.addresses,
     allowedAddresses: base?.allowedAddresses ?? unlessEmpty(allowed),
@@ -99,10 +124,7 @@ function itemOf(own: OwnEndpoint, stored: ShareEndpoint, share: Share): ShareEnd
   return { ...item, ...ofLabels, ...(selectors && { selectors }) };
 }
 
-const labelFields = [
-  ...['hostname', 'project', 'plainName', 'copy', 'withheld', 'wantsAddress'],
-  ...['user', 'shortNames'],
-];
+const labelFields = ['hostname', 'project', 'plainName', 'wantsAddress', 'user'];
 
 function fieldsOfLabels(item: ShareEndpoint): Partial<ShareEndpoint> {
   return Object.fromEntries(Object.entries(item).filter(([field]) => labelFields.includes(field)));
@@ -127,9 +149,11 @@ function isBackend(endpoint: ShareEndpoint, service: ShareService, all: ShareInt
   const { backends } = service;
   const name = service.onlyOf?.service ?? service.name;
   const own = givenNames(endpoint);
-  if (endpoint.copy?.turn === 0) return false;
-  if ([name, service.name].includes(own.service ?? '') || own.aliases.includes(name)) return true;
-  const hasService = (other: ShareEndpoint | undefined): boolean =>
-    (other && givenNames(other))?.service === name;
-  return own.name === name && !backends.some((each) => hasService(all.endpoint(each.endpointId)));
+  const isMember = [name, service.name].includes(own.service ?? '') || own.aliases.includes(name);
+  if (isSecondCopyItem(endpoint) || (!isMember && own.name !== name)) return false;
+  const others = backends.flatMap(({ endpointId }) => all.endpoint(endpointId) ?? []);
+  const stopped = () => namesakesIn(all.share, service.networkId, name).map(({ item }) => item);
+  const bearers = withoutOtherOwners(name, [...others, endpoint], ownershipOfItem, stopped);
+  if (!bearers.includes(endpoint)) return false;
+  return isMember || !others.some((other) => givenNames(other).service === name);
 }

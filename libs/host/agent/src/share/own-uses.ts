@@ -17,6 +17,7 @@ import { isFenced, keyOf, type UseSource } from './current-share';
 import type { NewerUse } from './newer-uses';
 import type { ShareChanges, ShareIntake } from './share-intake';
 import { newerUseOf, lacksAddress } from './own-items';
+import { placementOfUse } from './placements';
 import { shownUse, type OwnEndpoint } from './own-endpoint';
 
 export interface OwnUsesOptions {
@@ -173,13 +174,15 @@ export class OwnUses implements UseSource {
 
   newerUses(): NewerUse[] {
     const { committed, link } = this.options;
+    const { share } = committed;
     return [...this.#ahead].flatMap((key) => {
       const { use } = this.at(key) as OwnAddress;
       const stored = this.stored(key) as ShareEndpoint;
       // The first backend of a service gets its names together with the service's address.
       const waits =
         stored.id === use.id && !stored.isKept && isRunning(use) && !link.isOverdue(key);
-      if (waits && lacksAddress(committed.share, use.networkId, use.description)) return [];
+      const named = waits && { ...use.description, placement: placementOfUse(use, stored, share) };
+      if (named && lacksAddress(share, use.networkId, named)) return [];
       return newerUseOf(use, stored, committed);
     });
   }

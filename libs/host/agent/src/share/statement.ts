@@ -15,6 +15,8 @@ export const entrySchema = z.object({
   ownStamp: stampSchema.optional(),
   /** Absent: no container runs there. */
   endpoint: shareEndpointSchema.optional(),
+  /** Its container has stopped, and the store does not have its names. */
+  kept: shareEndpointSchema.optional(),
   /** The names of the services whose backend it is. */
   services: z.array(z.string()).optional(),
   checks: checksSchema.optional(),

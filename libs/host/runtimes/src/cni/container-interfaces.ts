@@ -13,18 +13,17 @@ import {
   newEndpointNameSchema,
   SkeinError,
   type ContainerReference,
+  type EndpointDescription,
   type ShareEndpoint,
 } from '@skein/contracts';
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import { nameserversFor, resolverAddress, searchDomain } from '@skein/names';
 import { chosenAliasesOf, hasPolicy, hasSelectiveEgress } from '@skein/share';
-import { projectLabel, projectOf } from '@skein/share';
 import type { Labels } from '../containers/container';
 import { skeinLabels } from '../containers/container-labels';
 import { endpointNames, type EndpointNames } from '../containers/container-names';
 import { portLabels, type PublishedPort } from '../containers/published-ports';
 import type { Needs } from '../needs';
-import type { Standings } from '../projects/container-standings';
 import { defaultName, idOf, idPrefixes, type InterfaceKey } from './endpoint-ids';
 import { hasInterface } from './sandbox-checks';
 import { reportWayOut } from './way-out';
@@ -76,7 +75,6 @@ export interface ContainerInterfacesOptions extends Needs<
   /** The DNS search domains of the host. */
   readonly searchDomains?: () => readonly string[];
   readonly podman?: AskableRuntime | undefined;
-  readonly standings?: Pick<Standings, 'labelsOf'> | undefined;
 }
 
 /** Must be shorter than the time that the plugin's script waits for an attach. */
@@ -200,22 +198,18 @@ export class ContainerInterfaces {
       const message = `${netns} already has an interface ${ifname}: choose another name`;
       throw new SkeinError('invalid_request', message, { field: 'interface' });
     }
-    // Invariant (P16): the name of its service leads to it only once its standing is known.
-    const hasAlias = chosenAliasesOf({ aliases: usableNames(spec).aliases }).length > 0;
-    const found =
-      spec.told ?? (hasAlias ? await this.#lookUp(spec).catch(() => undefined) : undefined);
+    const found = spec.told ?? (await this.#lookUpIfNeeded(spec));
+    // Invariant (P16): Podman makes the service an alias, which all projects would share.
     const aliases = (found ?? spec).aliases.filter(
       (alias) => alias.toLowerCase() !== found?.service,
     );
     const withoutService = { ...spec, aliases };
-    // Its project decides which network gets the default route.
-    const project = found && projectOf(found) && { [projectLabel]: projectOf(found) };
     const request = {
       network,
       waitMs: programWaitMs,
       container: { runtime, id: containerId },
       sandbox: { netns, interface: ifname },
-      labels: { ...project, ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
+      labels: { ...found?.labels, ...skeinLabels(spec.labels ?? {}), ...portLabels(spec.ports) },
       containers: [this.containerOf(spec)],
       ...(addresses.length > 0 && { addresses: [...addresses] }),
       ...(mac === undefined ? {} : { mac: mac.toLowerCase() }),
@@ -234,7 +228,7 @@ export class ContainerInterfaces {
             },
           ));
       if (endpoint.id === ids.unnamed) await this.#shareNames(withoutService, ids.unnamed);
-      await this.#introduce(endpoint, spec, { given: request.labels, found }, isWanted);
+      await this.#admit(endpoint, spec, { given: request.labels, found }, isWanted);
       await reportWayOut(this.options, endpoint, spec);
       return this.#describe(endpoint, runtime);
     } catch (thrown) {
@@ -242,6 +236,15 @@ export class ContainerInterfaces {
       if (!isWanted()) return undefined;
       throw thrown;
     }
+  }
+
+  /** The lookup reads Podman's journal, which is slow for an old container. */
+  async #lookUpIfNeeded(spec: InterfaceSpec): Promise<EndpointNames | undefined> {
+    const { endpoints } = this.options;
+    const hasAlias = chosenAliasesOf({ aliases: usableNames(spec).aliases }).length > 0;
+    const stopped = endpoints.idleContainers(endpoints.network(spec.network)?.id ?? '');
+    const isNew = spec.runtime === 'podman' && stopped.every(({ id }) => id !== spec.containerId);
+    return hasAlias || isNew ? this.#lookUp(spec).catch(() => undefined) : undefined;
   }
 
   /** Undefined if Podman cannot be asked, or does not know the container. */
@@ -253,30 +256,27 @@ export class ContainerInterfaces {
     return labels && endpointNames({ name, labels, aliases }).names;
   }
 
-  async #introduce(
+  #admit(
     endpoint: CommittedEndpoint,
     spec: InterfaceSpec,
     { given, found }: { given: Record<string, string>; found: EndpointNames | undefined },
     isWanted: () => boolean,
   ): Promise<void> {
-    const { endpoints, standings } = this.options;
-    const { containerId, service } = spec;
-    const { id: endpointId, networkId } = endpoint;
-    if (service !== undefined)
-      return endpoints.introduce(endpoint, async () => ({ service }), this.#withinLimit(isWanted));
-    const network = endpoints.network(networkId) ?? {};
-    if (found?.service === undefined && !hasPolicy(network) && !hasSelectiveEgress(network)) return;
-    const find = async () => {
-      const names = found ?? (await this.#lookUp(spec));
-      if (names === undefined) return undefined;
-      const { aliases } = names;
-      const place = { endpointId, networkId, containerId, aliases };
-      const unknown = { keepsData: undefined, siblings: undefined };
-      const standing = standings?.labelsOf({ ...names, ...place, ...unknown });
-      const labels = { ...names.labels, ...given, ...standing };
-      return { service: names.service, labels, ...(found?.service !== undefined && { aliases }) };
+    const { endpoints } = this.options;
+    const { runtime, service } = spec;
+    const network = endpoints.network(endpoint.networkId) ?? {};
+    const hasRules = hasPolicy(network) || hasSelectiveEgress(network);
+    const find = async (): Promise<EndpointDescription | undefined> => {
+      if (service !== undefined) return { service };
+      const names = found ?? (hasRules ? await this.#lookUp(spec) : undefined);
+      const { name } = usableNames(spec);
+      if (names === undefined) return runtime === 'podman' ? { name } : undefined;
+      const aliases = found?.service === undefined ? undefined : names.aliases;
+      return { name, service: names.service, labels: { ...names.labels, ...given }, aliases };
     };
-    await endpoints.introduce(endpoint, find, this.#withinLimit(isWanted));
+    const isAwaited = hasRules || (service ?? found?.service) !== undefined;
+    const start = { endpoint, runtime, find, isAwaited };
+    return endpoints.admission.admit(start, this.#withinLimit(isWanted));
   }
 
   /** An attach is refused if another endpoint has one of its names. A description shares them with that endpoint. */

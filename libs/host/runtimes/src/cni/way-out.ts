@@ -13,7 +13,9 @@ export async function reportWayOut(
   { netns, ports }: { readonly netns: string; readonly ports: readonly PublishedPort[] },
 ): Promise<void> {
   const known = endpoints.network(network);
-  const { defaultRoutes = [] } = await routesField(known, netns, mac, ports.length > 0);
+  const { defaultRoutes = [] } = await routesField(known, netns, mac, {
+    hasHostPorts: ports.length > 0,
+  });
   if (defaultRoutes.length === 0) return;
   const { services = [], endpoints: all } = endpoints.side.share();
   const others = all.filter(

@@ -4,9 +4,13 @@
 import type { KnownContainer } from '@skein/agent';
 import type { ContainerReference } from '@skein/contracts';
 import { projectNameOf, type IgnoredOption } from '@skein/share';
-import type { Mounts } from '../projects/kept-data';
+import * as z from 'zod';
 import { endpointNames, type EndpointNames } from './container-names';
 import type { PublishedPort } from './published-ports';
+
+/** As Docker and Podman report them. */
+export const mountsSchema = z.array(z.object({ Destination: z.string().optional() })).nullish();
+type Mounts = z.output<typeof mountsSchema>;
 
 export type Labels = Readonly<Record<string, string>>;
 

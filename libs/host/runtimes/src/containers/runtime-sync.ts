@@ -7,7 +7,7 @@ import { elapsed, every, Rounds } from '@skein/basics';
 import { EngineNotRunning } from '@skein/machine';
 import type { Report } from '@skein/problems';
 import type { Container, ListedContainer } from './container';
-import { withoutFuture } from './leftovers/kept-addresses';
+import { renamed, withoutFuture } from './leftovers/kept-addresses';
 import { ContainerReporter, type ContainerReporterOptions } from './reports/container-reporter';
 import type { ContainerEvent } from './runtime';
 import { FailedStarts, type FailedStartsOptions } from './starts/failed-starts';
@@ -74,7 +74,6 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   shareChanged(changes: ShareChanges | null): void {
     this.noteActivity();
     this.starts.shareChanged();
-    this.options.standings.shareChanged(changes);
     if (changes !== null) return;
     this.#followIfNeeded();
     // The listings change when a network turns discovery on or off, or names other variables.
@@ -177,7 +176,7 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
     this.options.errors.succeeded('events');
     this.noteActivity();
     if (kind === 'started' || kind === 'removed') this.starts.refresh();
-    if (kind === 'removed' || kind === 'disconnected') this.#removals.wake();
+    if (kind === 'removed' || kind === 'disconnected' || kind === 'renamed') this.#removals.wake();
     this.reporter.handle(event);
   }
 
@@ -192,13 +191,17 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   }
 
   async #releaseRemoved(): Promise<void> {
-    const { runtime, endpoints, standings } = this.options;
+    const { runtime, endpoints } = this.options;
     // First, so that the list is newer than each stop.
     const stopped = endpoints.stopped.filter((use) => runtime.keeps(use));
     if (stopped.length === 0) return;
     const containers = await runtime.list();
-    standings.keepOnly(containers.map(({ names }) => names));
     const unneeded = withoutFuture(stopped, containers);
+    // The list may be older than a start.
+    const still = endpoints.stopped.filter(
+      (use) => stopped.includes(use) && !unneeded.includes(use),
+    );
+    for (const { use, name } of renamed(still, containers)) endpoints.renameStopped(use, name);
     await Promise.all(unneeded.map(({ id }) => endpoints.giveBack(id)));
   }
 }

@@ -34,15 +34,15 @@ export function hasOutsideClients(
 
 /**
  * The field for a description of the endpoint. Empty if its network does not need it, or its
- * sandbox is gone.
+ * sandbox is gone. `isPublished`: a label asks for ports, which go where the default route is.
  */
 export async function routesField(
   network: ShareNetwork | undefined,
   netns: string | null | undefined,
   mac: string,
-  hasHostPorts = false,
+  { hasHostPorts = false, isPublished = false } = {},
 ): Promise<{ defaultRoutes?: ('ipv4' | 'ipv6')[] }> {
-  if (!hasOutsideClients(network, hasHostPorts) || !netns) return {};
+  if (!(isPublished || hasOutsideClients(network, hasHostPorts)) || !netns) return {};
   const defaultRoutes = await defaultRoutesOf(netns, mac).catch(() => null);
   return defaultRoutes === null ? {} : { defaultRoutes };
 }

@@ -13,7 +13,6 @@ import { UsedNetworks } from '../containers/networks/used-networks';
 import type { RuntimeAnswers } from '../containers/runtimes';
 import type { DownContainer } from '../containers/starts/start-plan';
 import type { Needs } from '../needs';
-import { ContainerStandings } from '../projects/container-standings';
 import { callHandler } from './call-handler';
 import type { DockerPorts } from './docker-ports';
 import { joiningContainer, type JoiningEndpoint } from './early-labels';
@@ -44,7 +43,6 @@ export class DockerPlugin implements Part, RuntimeAnswers {
   readonly #server: ReturnType<DockerPorts['createServer']>;
   readonly #plugin: PluginCore;
   readonly #usedNetworks: UsedNetworks;
-  readonly #standings: ContainerStandings;
   /** Undefined if the engine's API is not used. */
   readonly #link: EngineLink | undefined;
   /** Resolves when the host has reached its cluster, and has made the detaches that had to wait. */
@@ -62,8 +60,6 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     enrolment.isWanted = true;
     const file = noteFile('docker-networks');
     this.#usedNetworks = new UsedNetworks({ hostId, bootId, endpoints, enrolment, file });
-    const notes = noteFile('docker-standings');
-    this.#standings = new ContainerStandings({ hostId, endpoints, file: notes, time });
     this.#link = this.#newLink();
     const handler = callHandler({
       time,
@@ -147,7 +143,6 @@ export class DockerPlugin implements Part, RuntimeAnswers {
       connectToEngine,
       pluginState: this.#plugin.pluginState,
       usedNetworks: this.#usedNetworks,
-      standings: this.#standings,
       isAttaching: (id) => this.#attaching.has(id),
       release: (id, network) => this.#detach(id, network),
       save: () => {
@@ -185,7 +180,7 @@ export class DockerPlugin implements Part, RuntimeAnswers {
       let bridged: string | undefined;
       if (call.method === 'NetworkDriver.Join') {
         await this.#refuseUnknown(call.body);
-        await this.#introduce(call.body, deadline);
+        await this.#admit(call.body, deadline);
         bridged = await this.#prepareBridge(call.body);
       }
       const told = this.#tellSandboxes();
@@ -247,14 +242,18 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     endpoints.name(id, container);
   }
 
-  async #introduce(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
+  async #admit(joining: JoiningEndpoint, deadline: TimeLimit): Promise<void> {
+    const { endpoints } = this.options;
     const hold = this.#plugin.pluginState.byEngineId(joining.EndpointID);
-    const engine = this.#engine;
-    if (!hold || !engine || !hasPolicy(this.#find(hold.network) ?? {})) return;
+    if (hold === undefined) return;
+    const isAwaited = hasPolicy(this.#find(hold.network) ?? {});
+    const find = async () => {
+      const engine = this.#engine;
+      if (engine === undefined || !(isAwaited || (await engine.answers()))) return undefined;
+      return joiningContainer(engine.promptApi, joining, endpoints.containerNameOf(hold.id));
+    };
     const endpoint = { id: hold.id, networkId: hold.network };
-    const place = { endpointId: hold.id, networkId: hold.network };
-    const find = () => joiningContainer(engine.promptApi, joining, this.#standings, place);
-    await this.options.endpoints.introduce(endpoint, find, deadline);
+    await endpoints.admission.admit({ endpoint, runtime: 'docker', find, isAwaited }, deadline);
   }
 
   /** Returns the endpoint's sandbox if the engine may add its own bridge to it. */

@@ -1,12 +1,10 @@
-// Finds the name and the labels of a container while the engine waits for the plugin, so that rules know it before its first packet. The
+// Finds the name and the labels of a container while the engine waits for the plugin, so that a second copy does not start, and rules know it before its first packet. The
 // call does not name the container, and the engine does not answer an inspection of it. But the network's object names its endpoints, and
 // lists need no lock. Neither has the aliases.
 
-import type { Description } from '@skein/agent';
-import { nameInNetwork, projectLabel, projectOf } from '@skein/share';
+import type { EndpointDescription } from '@skein/contracts';
+import { projectLabel, projectOf } from '@skein/share';
 import { endpointNames } from '../containers/container-names';
-import { keepsData } from '../projects/kept-data';
-import type { Standing, Standings } from '../projects/container-standings';
 import type { ContainerSummary, EngineApi } from './engine-api';
 import { driverName, type EngineNetwork, type Hold } from './plugin-core';
 
@@ -20,24 +18,15 @@ const answerMs = 2_000;
 
 type Lists = Pick<EngineApi, 'containerNamesOn' | 'listed'>;
 
+/** `knownName`: Docker 29 names the container when it requests an address. */
 export async function joiningContainer(
   api: Lists & Pick<EngineApi, 'writtenLabelsOf'>,
   endpoint: JoiningEndpoint,
-  standings: Standings,
-  place: Pick<Standing, 'endpointId' | 'networkId'>,
-): Promise<Partial<Description>> {
-  const { name, container } = await findJoining(api, endpoint);
+  knownName: string | undefined,
+): Promise<EndpointDescription> {
+  const { name, container } = await findJoining(api, endpoint, knownName);
   const { names } = endpointNames({ name, labels: await api.writtenLabelsOf(container) });
-  const standing = standings.labelsOf({
-    ...names,
-    ...place,
-    containerId: container.Id,
-    // A list lacks the hostname, which may show that the service is meant to be spread.
-    keepsData: keepsData(container.Mounts) ? undefined : false,
-    siblings: undefined,
-  });
-  const labels = { ...names.labels, ...standing };
-  return { ...names, name: nameInNetwork(names.name, labels), labels, readiness: 'starting' };
+  return { ...names, readiness: 'starting' };
 }
 
 /**
@@ -86,8 +75,9 @@ export async function joiningRanks(
 async function findJoining(
   api: Lists,
   { NetworkID, EndpointID }: JoiningEndpoint,
+  knownName?: string,
 ): Promise<{ name: string; container: ContainerSummary }> {
-  const name = (await api.containerNamesOn(NetworkID, answerMs)).get(EndpointID);
+  const name = knownName ?? (await api.containerNamesOn(NetworkID, answerMs)).get(EndpointID);
   if (name === undefined) throw new Error('the engine does not list the endpoint');
   const [container] = await api.listed({ name: [`^/${name.replaceAll('.', '\\.')}$`] }, answerMs);
   if (container === undefined) throw new Error(`the engine does not list the container ${name}`);

@@ -6,7 +6,7 @@ import { swarmDriver } from '@skein/contracts';
 import * as z from 'zod';
 import type { Labels } from '../containers/container';
 import { ImageLabels } from '../containers/image-labels';
-import { mountsSchema } from '../projects/kept-data';
+import { mountsSchema } from '../containers/container';
 import { inspectedPortsSchema } from '../containers/published-ports';
 import type { EngineNetwork, NetworkObject, SwarmObject } from './plugin-core';
 
@@ -149,7 +149,6 @@ const containerSummarySchema = z.object({
   ImageID: z.string().optional(),
   Labels: textMap,
   HostConfig: hostConfigSchema,
-  Mounts: mountsSchema,
   NetworkSettings: z.object({ Networks: attachmentsSchema }).nullish(),
 });
 export type ContainerSummary = z.output<typeof containerSummarySchema>;

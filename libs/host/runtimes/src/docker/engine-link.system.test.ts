@@ -10,7 +10,6 @@ import type { ShareEndpoint } from '@skein/contracts';
 import { silentLogger } from '@skein/messaging';
 import { systemTime } from '@skein/machine';
 import { GivenHost } from '../../test/given-host';
-import { noStandings } from '../../test/no-standings';
 import { EngineLink } from './engine-link';
 import { EngineSocket } from './engine-socket';
 import { UsedNetworks } from '../containers/networks/used-networks';
@@ -148,8 +147,6 @@ beforeEach(async () => {
     logger: silentLogger,
     endpoints,
     enrolment,
-    standings: noStandings(),
-    noteFile: () => file,
     usedNetworks: new UsedNetworks({ hostId: 'h1', bootId: 'b1', endpoints, enrolment, file }),
     release: async (id) => void released.push(id),
     isAttaching: () => false,

@@ -15,7 +15,6 @@ import type { UsedNetworks } from '../containers/networks/used-networks';
 import { RuntimeSync } from '../containers/runtime-sync';
 import { TaskErrors } from '../containers/task-errors';
 import type { Needs } from '../needs';
-import type { Standings } from '../projects/container-standings';
 import { createBridgeApart } from './bridge/bridge-subnet';
 import { DataRoots } from './data-roots';
 import type { DockerContainer } from './docker-container';
@@ -43,11 +42,10 @@ export interface EngineLinkOptions
   extends
     EngineHooks,
     Needs<'hostId' | 'endpoints' | 'time' | 'logger'>,
-    Pick<DockerPorts, 'sandboxes' | 'noteFile'> {
+    Pick<DockerPorts, 'sandboxes'> {
   readonly connectToEngine: ConnectToEngine;
   readonly enrolment: Enrolment;
   readonly usedNetworks: UsedNetworks;
-  readonly standings: Standings;
   readonly pluginState: PluginState;
   /** Saves the plugin's state if it can, and passes it to the resolver. */
   readonly save: () => void;
@@ -56,6 +54,8 @@ export interface EngineLinkOptions
   readonly isAttaching: (endpointId: string) => boolean;
   readonly release: (endpointId: string, network: string) => Promise<void>;
 }
+
+const startingAnswerMs = 500;
 
 export class EngineLink implements Part {
   /** For requests that must not wait for others. */
@@ -83,8 +83,8 @@ export class EngineLink implements Part {
   #bridge: EngineNetwork | undefined;
 
   constructor(private readonly options: EngineLinkOptions) {
-    const { hostId, endpoints, connectToEngine, sandboxes, noteFile, time, logger } = options;
-    const { enrolment, usedNetworks, standings, pluginState, save, mustSave } = options;
+    const { hostId, endpoints, connectToEngine, sandboxes, time, logger } = options;
+    const { enrolment, usedNetworks, pluginState, save, mustSave } = options;
     const { side: cluster } = endpoints;
     const errors = (this.#errors = new TaskErrors('docker', logger));
     this.#api = new EngineApi(connectToEngine());
@@ -106,10 +106,8 @@ export class EngineLink implements Part {
       runtime,
       survey: () => this.#survey(),
       describe: cluster.describe,
-      noteFile: (name) => noteFile(`docker-${name}`),
       hostId,
       endpoints,
-      standings,
       sandboxes,
       errors,
       time,
@@ -173,6 +171,16 @@ export class EngineLink implements Part {
     await this.networks.stop();
     await this.promptApi.close();
     await stopped;
+  }
+
+  /** An engine that is starting its own containers answers no request. Never rejects. */
+  async answers(): Promise<boolean> {
+    if (this.#isEngineUp) return true;
+    const listed = this.promptApi.listed({ status: ['restarting'] }, startingAnswerMs);
+    return listed.then(
+      () => true,
+      () => false,
+    );
   }
 
   /**

@@ -9,7 +9,7 @@ import { ImageLabels } from '../containers/image-labels';
 import { lanes } from '../containers/lanes';
 import { withPodmanComposeRun } from '../containers/one-offs';
 import { inspectedPortsSchema } from '../containers/published-ports';
-import { mountsSchema } from '../projects/kept-data';
+import { mountsSchema } from '../containers/container';
 import { SocketClient, type SocketRequest, type SocketResponse } from '../socket-client';
 
 const labelsSchema = z

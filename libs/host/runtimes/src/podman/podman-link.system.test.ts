@@ -11,7 +11,6 @@ import { systemTime } from '@skein/machine';
 import { silentLogger } from '@skein/messaging';
 import { eventually } from '@skein/waiting';
 import { GivenHost } from '../../test/given-host';
-import { noStandings } from '../../test/no-standings';
 import { idOf, mac, SimulatedPodman, type SimulatedContainer } from '../../test/simulated-podman';
 import { idPrefixes } from '../cni/endpoint-ids';
 import { PodmanLink } from './podman-link';
@@ -38,7 +37,6 @@ function startAgent(): void {
     hostId: 'h1',
     socket: join(stateDir, 'podman.sock'),
     endpoints: host.endpoints,
-    standings: noStandings(),
     names: { expectServers: async () => undefined, useServers: () => undefined },
     stateDir,
     time,

@@ -14,8 +14,6 @@ import { systemSandboxes } from '../containers/sandboxes';
 import type { DownContainer } from '../containers/starts/start-plan';
 import { TaskErrors } from '../containers/task-errors';
 import type { Needs } from '../needs';
-import { noteFile } from '../note-file';
-import type { Standings } from '../projects/container-standings';
 import { PodmanApi, type AnswerLimits } from './podman-api';
 import { unconfined, type Confinement, type PodmanContainer } from './podman-container';
 import { plainId, PodmanRuntime, type PodmanUser } from './podman-runtime';
@@ -25,7 +23,6 @@ export interface PodmanLinkOptions extends Needs<'hostId' | 'endpoints' | 'time'
   readonly socket: string;
   readonly stateDir: string;
   readonly names: Pick<NameFeed, 'expectServers' | 'useServers'>;
-  readonly standings: Standings;
   /** Absent: it is root's Podman. */
   readonly rootless?: {
     readonly user: PodmanUser;
@@ -42,11 +39,11 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
   readonly #sync: RuntimeSync<PodmanContainer>;
 
   constructor(private readonly options: PodmanLinkOptions) {
-    const { hostId, endpoints, socket, stateDir, names, standings, time, logger } = options;
+    const { hostId, endpoints, socket, stateDir, names, time, logger } = options;
     const { user, confinement = unconfined, limits, describe } = options.rootless ?? {};
-    const fileName = (name: string): string => `podman-${name}${user ? `-${user.uid}` : ''}`;
+    const folder = `podman-waiting${user ? `-${user.uid}` : ''}`;
     this.#api = new PodmanApi(socket, limits);
-    this.#startErrors = new StartErrors(join(stateDir, fileName('waiting')), logger);
+    this.#startErrors = new StartErrors(join(stateDir, folder), logger);
     this.#runtime = new PodmanRuntime({
       api: this.#api,
       startErrors: this.#startErrors,
@@ -62,12 +59,10 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
       runtime: this.#runtime,
       survey: () => this.#runtime.survey(),
       describe: describe ?? endpoints.side.describe,
-      noteFile: (name) => noteFile(stateDir, fileName(name), logger),
       sandboxes: systemSandboxes,
       errors: new TaskErrors('podman', logger),
       hostId,
       endpoints,
-      standings,
       time,
       logger,
     });

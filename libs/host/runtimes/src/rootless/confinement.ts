@@ -2,11 +2,11 @@
 // Everything that comes from the user's Podman passes here first. Pure.
 
 import { tryOr } from '@skein/basics';
-import type { ShareEndpoint } from '@skein/contracts';
-import { composeLabel, composeLabelPrefix, givenNames, ignoredImageLabel } from '@skein/share';
+import { composeLabel, composeLabelPrefix, ignoredImageLabel } from '@skein/share';
 import { parsePorts, projectLabel, projectSuffix, publishLabel, refusedLabel } from '@skein/share';
 import {
   differsLabel,
+  hostsOfServiceLabel,
   isContainerId,
   spreadLabel,
   userDomain,
@@ -26,7 +26,7 @@ const harmlessLabels: ReadonlySet<string> = new Set([
   ...['affinity', 'prefer-local', 'check', 'reset-on-failure', 'address'].map(
     (option) => `skein.service.${option}`,
   ),
-  ...['skein.health', spreadLabel, differsLabel, ignoredImageLabel],
+  ...['skein.health', hostsOfServiceLabel, spreadLabel, differsLabel, ignoredImageLabel],
 ]);
 /** The labels of Skein, and those that give a container a service or a project. */
 const meaningfulLabel = /^\s*skein\.|^com\.docker\.(swarm\.|stack\.|compose\.(service|project)$)/i;
@@ -78,23 +78,4 @@ function refusalOf([key, value]: [string, string], { user, ports }: Admission): 
   if (isPermitted) return undefined;
   const which = ports.length === 0 ? 'no port' : `only the ports ${ports.join(', ')}`;
   return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ask root to run \`skein rootless allow USER --port PORT\``;
-}
-
-/**
- * Returns the short names that root or another user has in a network, for running and stopped
- * containers.
- */
-export function namesOfOthers(
-  endpoints: readonly ShareEndpoint[],
-  networkId: string,
-  user: string,
-): Set<string | undefined> {
-  const others = endpoints.filter((other) => other.networkId === networkId && other.user !== user);
-  return new Set(
-    others.flatMap((other) => {
-      if (other.user !== undefined) return other.shortNames ?? [];
-      const { name, aliases, service } = other.lastNames ?? givenNames(other);
-      return [name, ...aliases, service, other.plainName];
-    }),
-  );
 }

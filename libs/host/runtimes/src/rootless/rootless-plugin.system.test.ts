@@ -109,7 +109,7 @@ it('attaches with the namespace that the kernel names, and with names in the dom
     aliases: ['db.user-alice', 'github.com.user-alice'],
     sandbox: { netns: ownNamespace },
   });
-  expect(sent[0]?.['labels']).toEqual({ 'skein.user': 'alice', 'skein.short-names': 'app,db' });
+  expect(sent[0]?.['labels']).toEqual({ 'skein.user': 'alice' });
 });
 
 it('asks the cluster nothing for a user or a network without a permission', async () => {
@@ -140,9 +140,13 @@ it.each([
   expect(sent).toEqual([]);
 });
 
-it("refuses the name of root's container, and a container past the limit", async () => {
+it("attaches a container that has the name of root's container under its full name", async () => {
   attached = [running('app')];
-  expect(await call('setup', container())).toContain('Somebody else has the name app');
+  expect(await call('setup', container())).toContain('The attach has gone on');
+  expect(sent[0]).toMatchObject({ name: 'app.user-alice' });
+});
+
+it('refuses a container past the limit', async () => {
   attached = [running('cni-u1000-a-1'), running('cni-u1000-b-1')];
   expect(await call('setup', container())).toContain('You have 2 containers');
 });

@@ -13,7 +13,7 @@ import { Deadline } from '@skein/messaging';
 import type { UserSandboxes } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
 import { hasPolicy, hasSelectiveEgress } from '@skein/share';
-import { projectLabel, refusedLabel, sandboxSchema } from '@skein/share';
+import { refusedLabel, sandboxSchema } from '@skein/share';
 import { givenNames, type Admission } from '@skein/share';
 import { lookupMs } from '../cni/cni-plugin';
 import { ContainerInterfaces, type InterfaceSpec } from '../cni/container-interfaces';
@@ -22,7 +22,6 @@ import type { Labels } from '../containers/container';
 import { endpointNames } from '../containers/container-names';
 import { causeOfCode } from '../containers/starts/start-plan';
 import type { Needs } from '../needs';
-import { noteFile } from '../note-file';
 import { existingNetwork, readContainer, statusOf } from '../podman/netavark-call';
 import { PodmanLink } from '../podman/podman-link';
 import { podmanId } from '../podman/start-errors';
@@ -31,7 +30,6 @@ import { confinedAliases, confinedLabels, fullName } from './confinement';
 import type { RootlessCall } from './protocol';
 import { aliasesPerContainer, containerLimit, maxListed } from './user-limits';
 import { ReadBudget, RequestBudget } from './user-limits';
-import { shortNamesOf, takenNames, UserStandings } from './user-standings';
 
 export interface UserContainersOptions extends Needs<'hostId' | 'endpoints' | 'time' | 'logger'> {
   readonly sandboxes: Pick<UserSandboxes, 'mountCallers'>;
@@ -66,8 +64,6 @@ export class UserContainers implements Caller {
   ) {
     const { hostId, endpoints, stateDir, names, searchDomains, root = '/', time, logger } = options;
     const { uid, user } = admission;
-    const file = noteFile(stateDir, `podman-standings-${uid}`, logger);
-    const standings = new UserStandings(user, { hostId, endpoints, file, time });
     this.#budget = new RequestBudget(time);
     const podman = (this.podman = new PodmanLink({
       socket: join(root, podmanSocketOf(uid)),
@@ -92,12 +88,11 @@ export class UserContainers implements Caller {
       hostId,
       endpoints,
       stateDir,
-      standings,
       time,
       logger,
     }));
     const ofHost = { hostId, endpoints, searchDomains, time, logger };
-    this.#interfaces = new ContainerInterfaces({ ...ofHost, podman, standings });
+    this.#interfaces = new ContainerInterfaces({ ...ofHost, podman });
   }
 
   get uid(): number {
@@ -233,22 +228,7 @@ export class UserContainers implements Caller {
 
     const network = endpoints.network(given.network) ?? (await this.#find(given.network));
     await this.#makeRoom(network, { ...key, aliases });
-    const taken = takenNames(endpoints, network.id, this.admission.user);
-    const isNew = !endpoints.hasRun(network.id, [{ name, id: key.containerId }]);
-    if (isNew && labels[projectLabel] === undefined && taken.has(given.name?.toLowerCase())) {
-      const message = `Somebody else has the name ${given.name} in network ${network.name}: choose another name`;
-      throw new SkeinError('endpoint_name_taken', message);
-    }
-    const shortNames = shortNamesOf(told, (short) => !taken.has(short));
-    return {
-      ...key,
-      addresses: [],
-      mac: undefined,
-      name,
-      aliases,
-      told,
-      labels: { ...labels, ...shortNames },
-    };
+    return { ...key, addresses: [], mac: undefined, name, aliases, told, labels };
   }
 
   /** The user's stopped containers give their addresses up before a new one is refused. */

@@ -209,17 +209,18 @@ export const networkProblems = {
   },
   second_copy: {
     severity: 'broken',
-    text: 'A service that keeps data has a second copy on another host. That copy gets no clients, and the containers that have started beside it reach neither copy.',
+    text: 'A container runs although its service belongs to another host, so it gets no clients. The service was moved, or two hosts have started it without knowing of each other.',
     remedy:
-      'Remove the copy, or create it again once the first has stopped. If it is staging, give its project another name. If all copies are meant to share the clients, give them the label skein.spread=true.',
+      'Skein cannot tell which copy has the right data, so look at both. To choose the one that serves, run `skein service move NETWORK NAME HOST`. If both are meant to serve, name their hosts in the label skein.hosts.',
     facts:
-      'NAME keeps data, so its second copy on {hosts} gets no clients, and the containers {containers} there cannot reach NAME',
+      'NAME has a second copy, which gets no clients: {second}. The service belongs to {first}',
   },
   data_spread: {
-    text: 'A service that keeps data has backends on several hosts, and nobody has asked for that.',
-    remedy:
-      'Remove all copies but one. If they are meant to share the clients, give them the label skein.spread=true.',
-    facts: 'NAME keeps data, and its clients are spread over the copies on {hosts}',
+    text: 'A service runs on hosts that its label does not admit, so its data may be split. They keep it only while they have a container of it.',
+    remedy: 'Name its hosts in the label skein.hosts.',
+    message:
+      "NAME runs on {hosts}, but its label does not say so. A host that removes its containers cannot start them again. Give it the label skein.hosts: '{ids}'",
+    isNote: true,
   },
   projects_hit: {
     text: 'Compose projects have containers on a host that is down.',

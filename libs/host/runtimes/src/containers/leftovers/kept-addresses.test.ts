@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import type { OwnEndpoint } from '@skein/agent';
 import { attachment, givenContainer } from '../../../test/given-container';
 import type { Attachment } from '../container';
-import { withoutFuture } from './kept-addresses';
+import { renamed, withoutFuture } from './kept-addresses';
 
 const use = { id: 'e0', networkId: 'n1', container: { name: 'db', id: 'id-of-db' } } as OwnEndpoint;
 const idle = (networkId: Attachment['networkId']): Attachment[] => [{ network: 'web', networkId }];
@@ -31,4 +31,30 @@ it.each([
 ])('of several addresses, a stopped container keeps %s', (_, uses, attachments, released) => {
   const container = givenContainer({ name: 'db', id: 'id-of-db', attachments });
   expect(withoutFuture(uses, [container]).map(({ id }) => id)).toEqual(released);
+});
+
+const compose = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'db' };
+
+it.each([
+  ['created', compose, true],
+  ['created', { ...compose, 'com.docker.compose.project': 'blog' }, false],
+  ['stopped', compose, false],
+] as const)(
+  'a removed container leaves its address to one that is %s, with %j',
+  (state, labels, isKept) => {
+    const removed = { ...use, description: { labels: compose } };
+    const next = givenContainer({
+      name: '0123_shop-db-1',
+      state,
+      labels,
+      attachments: idle(undefined),
+    });
+    expect(withoutFuture([removed], [next])).toEqual(isKept ? [] : [removed]);
+  },
+);
+
+it('a stopped container that was renamed gives up its former name', () => {
+  const named = { ...use, description: { name: 'db' } };
+  const now = (name: string) => renamed([named], [givenContainer({ name, id: 'id-of-db' })]);
+  expect([now('db'), now('db-old')]).toEqual([[], [{ use: named, name: 'db-old' }]]);
 });

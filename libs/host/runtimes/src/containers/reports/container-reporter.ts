@@ -4,16 +4,15 @@
 import { isCommitted, type ClusterSide, type TakenName } from '@skein/agent';
 import { asksForRetry, SkeinError, type ShareNetwork } from '@skein/contracts';
 import type { Report } from '@skein/problems';
-import { isNamedByCompose, strictness } from '@skein/share';
+import { isNamedByCompose, publishLabel, strictness } from '@skein/share';
 import type { Needs } from '../../needs';
-import type { Standings } from '../../projects/container-standings';
 import { isAlive, skeinAttachments } from '../container';
 import type { Container, ListedContainer, SkeinAttachment } from '../container';
 import type { ContainerEvent, Runtime } from '../runtime';
 import type { Sandboxes } from '../sandboxes';
 import type { TaskErrors } from '../task-errors';
 import { containerProblems } from './container-problems';
-import { descriptionOf, knownContainerOf, namesIn, standingFacts } from './description';
+import { descriptionOf, knownContainerOf, namesIn } from './description';
 import { ProjectContainers } from './project-containers';
 
 export interface ContainerReporterOptions<Inspected extends Container> extends Needs<
@@ -21,7 +20,6 @@ export interface ContainerReporterOptions<Inspected extends Container> extends N
 > {
   readonly runtime: Runtime<Inspected>;
   readonly describe: ClusterSide['describe'];
-  readonly standings: Standings;
   readonly sandboxes: Sandboxes;
   readonly errors: TaskErrors;
 }
@@ -29,6 +27,7 @@ export interface ContainerReporterOptions<Inspected extends Container> extends N
 /** What the reporter remembers of an endpoint. */
 interface Reported {
   readonly containerId: string;
+  readonly project: string | undefined;
   /** The last description that was sent. */
   sent?: string | undefined;
   /** The last warning about its names. */
@@ -57,7 +56,6 @@ export class ContainerReporter<Inspected extends Container = Container> {
 
   constructor(private readonly options: ContainerReporterOptions<Inspected>) {
     this.#projects = new ProjectContainers(options.runtime);
-    options.standings.onChange = (containerId) => this.#reportAfter(0, containerId);
   }
 
   get problems(): Report[] {
@@ -104,12 +102,11 @@ export class ContainerReporter<Inspected extends Container = Container> {
 
   /** Takes all containers of the runtime. One that cannot be reported does not stop the others. */
   async reportAll(containers: readonly ListedContainer[]): Promise<void> {
-    const { runtime, standings, errors } = this.options;
+    const { runtime, errors } = this.options;
     const attached = runtime.endpoints();
     for (const known of [this.#reported, this.#problems])
       for (const id of known.keys()) if (!attached.has(id)) known.delete(id);
     this.#projects.forget();
-    standings.keepOnly(containers.map(({ names }) => names));
     this.#paused = new Set(containers.flatMap(({ id, state }) => (state === 'paused' ? id : [])));
     this.#owners = new Map(
       containers.flatMap(({ id, namespaceOwner }) =>
@@ -153,7 +150,9 @@ export class ContainerReporter<Inspected extends Container = Container> {
   #projectChanged(project: string | undefined): void {
     if (project === undefined) return;
     this.#projects.forget();
-    for (const id of this.options.standings.containersOf(project)) this.#reportAfter(finishMs, id);
+    // Their queries depend on the names that the project has on its runtime's own networks.
+    for (const { containerId, project: own } of this.#reported.values())
+      if (own === project) this.#reportAfter(finishMs, containerId);
   }
 
   #reportAfter(delayMs: number, containerId: string): void {
@@ -203,7 +202,7 @@ export class ContainerReporter<Inspected extends Container = Container> {
       if (known !== undefined) endpoints.name(attachment.endpoint.id, known);
     }
     for (const attachment of this.#strictestFirst(attachments)) {
-      const described = this.#describe(container, attachment, siblings);
+      const described = this.#describe(container, attachment);
       await this.#unlessDetached(attachment.endpoint.id, described);
     }
     await this.#noteProblems(container, attachments);
@@ -232,24 +231,23 @@ export class ContainerReporter<Inspected extends Container = Container> {
     return attachments.toSorted((one, other) => strictnessOf(other) - strictnessOf(one));
   }
 
-  async #describe(
-    container: Container,
-    attachment: SkeinAttachment,
-    siblings: readonly ListedContainer[],
-  ): Promise<void> {
-    const { hostId: host, endpoints, describe, standings, sandboxes } = this.options;
+  async #describe(container: Container, attachment: SkeinAttachment): Promise<void> {
+    const { hostId: host, endpoints, describe, sandboxes } = this.options;
     const { id, mac, calledNetns = container.netns } = attachment.endpoint;
     const network = this.#networkOf(attachment);
     const running = network?.discovery === true ? await this.#runningGuestsOf(container) : [];
     const guests = running.filter((guest) => sandboxes.areShared(guest, container));
     // With the names, so that a backend's first connections show their clients.
-    const routes = await sandboxes.routesField(network, calledNetns, mac);
+    const isPublished = publishLabel in container.names.labels;
+    const routes = await sandboxes.routesField(network, calledNetns, mac, { isPublished });
     const committed = endpoints.side.committed(id);
-    const standing = standings.labelsOf(standingFacts(container, attachment, committed, siblings));
-    const facts = { host, network, committed, standing, guests };
+    const facts = { host, network, committed, guests };
     const description = { ...descriptionOf(container, attachment, facts), ...routes };
     const text = JSON.stringify(description);
-    const reported = this.#reported.getOrInsert(id, { containerId: container.id });
+    const reported = this.#reported.getOrInsert(id, {
+      containerId: container.id,
+      project: container.project,
+    });
     // The store may have lost a description, as in a restore.
     const isKept = committed === undefined || isCommitted(description, committed);
     if (isKept && reported.sent === text) return;

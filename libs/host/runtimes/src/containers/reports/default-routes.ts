@@ -83,7 +83,7 @@ export class DefaultRoutes implements Part {
         cluster.share().networks.find(({ id }) => id === networkId),
         sandbox?.netns,
         mac,
-        endpoint.hostPorts !== undefined,
+        { hasHostPorts: endpoint.hostPorts !== undefined },
       );
       if (defaultRoutes.join() === known.join()) return;
       await cluster.describe({ host, network: networkId, endpointId, defaultRoutes });

@@ -2,11 +2,9 @@
 
 import type { Description, KnownContainer } from '@skein/agent';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
-import { givenNames, hostnameLabels, ignoredOptionsLabels, nameInNetwork } from '@skein/share';
-import type { Standing } from '../../projects/container-standings';
-import { keepsData } from '../../projects/kept-data';
+import { hostnameLabels, ignoredOptionsLabels } from '@skein/share';
 import { isAlive, isSwarmTask } from '../container';
-import type { Container, Labels, ListedContainer, SkeinAttachment } from '../container';
+import type { Container, SkeinAttachment } from '../container';
 import { endpointNames } from '../container-names';
 import { portLabels } from '../published-ports';
 import { listingsField } from './listings';
@@ -17,8 +15,6 @@ export interface DescriptionFacts {
   /** Both are undefined while the host's share lacks them. */
   readonly network: ShareNetwork | undefined;
   readonly committed: ShareEndpoint | undefined;
-  /** The labels that tell the container's standing. */
-  readonly standing: Labels;
   /** The running containers outside its pod that share its network namespace. */
   readonly guests: readonly Container[];
 }
@@ -41,40 +37,13 @@ export function knownContainerOf(
   return { name, id, isJob: pod === undefined && !hasRestartPolicy, ...endpoint.traits };
 }
 
-/** Returns the facts from which the container's standing is decided. */
-export function standingFacts(
-  container: Container,
-  attachment: SkeinAttachment,
-  committed: ShareEndpoint | undefined,
-  siblings: readonly ListedContainer[],
-): Standing {
-  const { endpoint } = attachment;
-  const { names } = namesIn(container, attachment);
-  const calledAliases = endpoint.calledNetns && committed && givenNames(committed).aliases;
-  const required = siblings.filter(({ id }) => container.dependencies.includes(id));
-  return {
-    ...names,
-    ...(calledAliases && { aliases: calledAliases.filter((alias) => alias !== names.name) }),
-    labels: labelsOf(container),
-    endpointId: endpoint.id,
-    networkId: endpoint.networkId,
-    containerId: container.id,
-    keepsData: withMembers(container).some(({ mounts }) => keepsData(mounts)),
-    ...(required.length > 0 && {
-      dependencies: required.flatMap((sibling) => sibling.names.service ?? []),
-    }),
-    siblings: siblings.map((sibling) => sibling.names),
-  };
-}
-
 export function descriptionOf(
   container: Container,
   attachment: SkeinAttachment,
-  { host, network, committed, standing, guests }: DescriptionFacts,
+  { host, network, committed, guests }: DescriptionFacts,
 ): Description {
   const { endpoint, ignoredOptions = [] } = attachment;
   const { name, service, aliases } = namesIn(container, attachment).names;
-  const labels = { ...labelsOf(container), ...standing };
   const listed = [
     ...withMembers(container).filter(isAlive),
     ...guests.filter((guest) => readinessOf(guest) === 'ready'),
@@ -84,9 +53,9 @@ export function descriptionOf(
     network: endpoint.networkId,
     endpointId: endpoint.id,
     // Otherwise a container that gets an unusable name would keep its former one.
-    name: nameInNetwork(name, labels) ?? endpoint.defaultName,
+    name: name ?? endpoint.defaultName,
     ...(service && { service }),
-    labels: { ...labels, ...ignoredOptionsLabels([...ignoredOptions]) },
+    labels: { ...labelsOf(container), ...ignoredOptionsLabels([...ignoredOptions]) },
     ...(endpoint.calledNetns === undefined && {
       aliases,
       container: { runtime: container.runtime, id: container.id },

@@ -5,13 +5,14 @@
 
 import { elapsed, Mutex } from '@skein/basics';
 import { EngineNotRunning } from '@skein/machine';
+import type { Needs } from '../../needs';
 import type { Container } from '../container';
 import { inLanes } from '../lanes';
 import type { Runtime } from '../runtime';
-import { RefusedStarts, type RefusedStartsOptions } from './refused-starts';
-import { asFailed, awaitsCluster, planStarts, type DownContainer } from './start-plan';
+import { asFailed, planStarts, type DownContainer } from './start-plan';
+import { StartReports } from './start-reports';
 
-export interface FailedStartsOptions extends RefusedStartsOptions {
+export interface FailedStartsOptions extends Needs<'hostId' | 'endpoints' | 'time' | 'logger'> {
   readonly runtime: Pick<Runtime, 'failedStarts' | 'start'>;
 }
 
@@ -26,14 +27,14 @@ export class FailedStarts {
   down: readonly DownContainer[] = [];
   /** When a start last failed, by the container's id. */
   readonly #failedAtMs = new Map<string, number>();
-  readonly #refused: RefusedStarts;
+  readonly #reports: StartReports;
   readonly #oneAtATime = new Mutex();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
 
   constructor(private readonly options: FailedStartsOptions) {
-    this.#refused = new RefusedStarts(options);
+    this.#reports = new StartReports(options);
   }
 
   /** To be called when the cluster is reached. Starts may have failed before this agent ran. */
@@ -43,7 +44,6 @@ export class FailedStarts {
 
   /** To be called when a call of the runtime has failed. */
   expect(): void {
-    this.#refused.noteRefusal();
     this.#dueUntil = this.options.time.monotonicMs() + savedWithinMs;
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
@@ -55,8 +55,9 @@ export class FailedStarts {
     if (this.#state === 'idle') void this.#checkWhileDue();
   }
 
+  /** The share also changes after an outage, when the history can take the reports. */
   shareChanged(): void {
-    this.#refused.shareChanged();
+    this.#reports.send();
   }
 
   stop(): void {
@@ -80,11 +81,8 @@ export class FailedStarts {
   async #startFailed(): Promise<'done' | 'waiting'> {
     const { runtime, endpoints } = this.options;
     const failed = await runtime.failedStarts();
-    this.#refused.keepOnly(failed.filter(awaitsCluster).map(({ id }) => id));
     const { starts, down, isWaiting } = planStarts(failed, {
       isDrained: endpoints.cluster.isDrained,
-      obstacleOf: ({ id, name, startedAtMs }) =>
-        this.#refused.obstacleOf(id, name, startedAtMs > 0),
       isDue: ({ id }) => this.#isDue(id),
       wasTried: ({ id }) => this.#failedAtMs.has(id),
     });
@@ -101,7 +99,7 @@ export class FailedStarts {
 
   #isDue(id: string): boolean {
     const { endpoints, time } = this.options;
-    // Only the share tells whether the container has moved.
+    // Only the share tells whether the service has moved.
     if (!endpoints.side.isShareKnown()) return false;
     const sinceFailureMs = time.monotonicMs() - (this.#failedAtMs.get(id) ?? -Infinity);
     return endpoints.cluster.untilOutageMs > 0 || sinceFailureMs >= repeatAloneMs;
@@ -114,7 +112,7 @@ export class FailedStarts {
     try {
       if (failedStart?.cause === 'boot') return await this.#oneAtATime.pass(start);
       const isStarted = await start();
-      if (isStarted && pod === undefined) this.#refused.started(name);
+      if (isStarted && pod === undefined) this.#reports.started(name);
       return isStarted;
     } catch (thrown) {
       logger.failed('start a container', { container: name, fault: String(thrown) });

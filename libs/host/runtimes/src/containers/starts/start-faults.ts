@@ -37,7 +37,7 @@ function faultOf(first: DownContainer, all: readonly DownContainer[]): Fault {
   if (first.state === 'waiting')
     return fault('host_drained.waiting', { names }, { vni: noNetwork, code: 'host_draining' });
   const error = first.reason
-    ?.replace(/^.*\bremote: |: see 'skein doctor'.*/g, '')
+    ?.replace(/^.*\bremote: |: see 'skein doctor'.*|\. (To|For) .*/g, '')
     .slice(0, maxErrorLength);
   return fault('start_failed.failed', { names, first: first.name, error: error ?? 'unknown' });
 }

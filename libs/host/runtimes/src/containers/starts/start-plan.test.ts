@@ -15,7 +15,7 @@ const guestOf = (awaited: string, facts: Partial<Container> = {}): Container =>
 
 /** Returns what becomes of each container that is started or named. */
 function outcomes(containers: Container[], more: Partial<StartSituation> = {}): string[] {
-  const calm = { isDrained: false, obstacleOf: () => undefined, wasTried: () => false };
+  const calm = { isDrained: false, wasTried: () => false };
   const { starts, down } = planStarts(containers, { ...calm, isDue: () => true, ...more });
   const started = starts.flatMap(({ container, dependents }) => [container, ...dependents]);
   return [
@@ -28,6 +28,8 @@ it.each([
   ['outage', {}, ['db starts']],
   ['boot', {}, ['db starts']],
   ['outage', { hasRestartPolicy: false }, []],
+  ['outage', { startedAtMs: 0 }, ['db left']],
+  ['boot', { startedAtMs: 0 }, ['db starts']],
   ['refusal', {}, ['db failed']],
   ['refusal', { startedAtMs: 0 }, []],
   ['other', {}, []],
@@ -39,7 +41,6 @@ it.each([
   [{}, 'starts'],
   [{ isDrained: true }, 'waiting'],
   [{ isDue: () => false }, 'failed'],
-  [{ obstacleOf: () => 'it has moved' }, 'left'],
 ])('a guest shares the fate of its owner: %j %s', (situation, fate) => {
   const containers = [failed('vpn', 'outage'), guestOf('vpn')];
   expect(outcomes(containers, situation)).toEqual([`vpn ${fate}`, `guest ${fate}`]);
@@ -51,10 +52,6 @@ it.each([
   ['shares the network of another', guestOf('vpn2'), false],
 ])('after a refused container, one that %s', (_, guest, isStarted) => {
   expect(outcomes([failed('vpn', 'outage'), guest]).includes('guest starts')).toBe(isStarted);
-});
-
-it('the start of a boot is repeated whatever runs elsewhere', () => {
-  expect(outcomes([failed('db', 'boot')], { obstacleOf: () => 'moved' })).toEqual(['db starts']);
 });
 
 it("names a container whose repeated start has failed for a reason that is not Skein's", () => {

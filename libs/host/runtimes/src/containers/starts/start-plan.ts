@@ -13,8 +13,6 @@ export interface DownContainer {
 
 export interface StartSituation {
   readonly isDrained: boolean;
-  /** Returns why the agent must leave the container alone, or undefined if it may start it. */
-  readonly obstacleOf: (container: Container) => string | undefined;
   /** Whether the agent may try the container's start now. */
   readonly isDue: (container: Container) => boolean;
   /** Whether a start by the agent has failed. */
@@ -58,7 +56,8 @@ export function planStarts(failed: readonly Container[], situation: StartSituati
     const dependents = failed.filter((other) => awaitsContainer(other, container));
     const all = [container, ...dependents];
     const isOfBoot = container.failedStart?.cause === 'boot';
-    const reason = isOfBoot ? undefined : situation.obstacleOf(container);
+    // Its user has seen the error, and Docker applies a restart policy only after the first start.
+    const reason = isOfBoot || container.startedAtMs > 0 ? undefined : 'its first start has failed';
     if (reason !== undefined) down.push(...named(all, 'left', reason));
     else if (situation.isDrained) down.push(...named(all, 'waiting'));
     else if (situation.isDue(container)) starts.push({ container, dependents });
