@@ -7,6 +7,12 @@ export class Outdated {
   constructor(readonly error: unknown) {}
 }
 
+/** With these errors, a network's actor refuses a change of an endpoint that is outdated. */
+export const outdatedCodes: ReadonlySet<string> = new Set([
+  'precondition_failed',
+  'endpoint_name_taken',
+]);
+
 export function outdated(message: string): Outdated {
   return new Outdated(new SkeinError('unavailable', message));
 }

@@ -129,6 +129,8 @@ export class Application {
       pay_api: {
         ...aliased('Pay.Internal'),
         container_name: `${name}-Pay`,
+        // Its one-off container with aliases runs on another host.
+        labels: { 'skein.hosts': '*' },
         expose: ['80'],
       },
       kafka: {

@@ -31,7 +31,7 @@ const pathsLeftOut: Record<keyof typeof notExported, string[]> = {
   drains: ['/hosts/{host}:drain', '/hosts/{host}:undrain'],
   'endpoints, and what Compose and labels have set': [
     ...['/networks/{network}/endpoints', '/networks/{network}/endpoints:batch'],
-    '/networks/{network}/endpoints/{endpoint}',
+    ...['/networks/{network}/endpoints/{endpoint}', '/networks/{network}/services/{service}:move'],
   ],
   'keys and leases': ['/kv/txn', '/leases', '/leases/{lease}', '/leases/{lease}:keepalive'],
 };

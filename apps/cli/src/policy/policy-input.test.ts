@@ -142,7 +142,7 @@ it('flags give the rule that they mean, or an error', async () => {
     program.commands[0]?.commands
       .find((command) => command.name() === 'allow')
       ?.action((network, options) =>
-        allow({ api: { post } } as unknown as Session, network, options),
+        allow({ api: { post, list: async () => [] } } as unknown as Session, network, options),
       );
     const words = `policy|allow|shop|--to|db|${flags.join('|')}`.split('|');
     await program.parseAsync(words, { from: 'user' }).catch((thrown: unknown) => {

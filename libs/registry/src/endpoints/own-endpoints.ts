@@ -15,7 +15,7 @@ import { contains, parseAddress, parseCidr } from '@skein/ip';
 import { causeOf, within, type RequestContext } from '@skein/messaging';
 import { canonicalJson } from '@skein/share';
 import { atMost } from '@skein/basics';
-import { outdated, withAttempts } from '../attempts';
+import { outdated, outdatedCodes, withAttempts } from '../attempts';
 import type { Programmed } from '../feeds/feeds';
 import type { Needs } from '../needs';
 import { unknownOutcome } from '../network-commands';
@@ -46,10 +46,6 @@ export interface Described {
 }
 
 const maxAttempts = 3;
-export const outdatedCodes: ReadonlySet<string> = new Set([
-  'precondition_failed',
-  'endpoint_name_taken',
-]);
 
 export class OwnEndpoints {
   constructor(private readonly options: OwnEndpointsOptions) {}

@@ -13,7 +13,7 @@ import {
 import { causeOf, type RequestContext } from '@skein/messaging';
 import { isTrusted, allowedByLabel, stampOf } from '@skein/share';
 import { isRunning, judgeReport } from '@skein/uses';
-import { outdated, withAttempts } from '../attempts';
+import { outdated, outdatedCodes, withAttempts } from '../attempts';
 import { demandEnrolled } from '../hosts/enrolments';
 import { keptRecord, isResumable } from '../hosts/kept-endpoints';
 import type { Needs } from '../needs';
@@ -22,7 +22,7 @@ import type { EndpointEntry, HostEntry, NetworkEntry } from '../state/entries';
 import { demandPossible, planned } from './attachment-plan';
 import type { AttachmentsOptions } from './attachments';
 import { describedRecord, isNamed, longNameOf, type TakenName } from './described-record';
-import { forAgent, outdatedCodes, type OwnEndpoints } from './own-endpoints';
+import { forAgent, type OwnEndpoints } from './own-endpoints';
 import { demandRouting } from './routing-need';
 
 export interface ReportedUsesOptions extends Needs<'view' | 'send' | 'time'> {

@@ -70,7 +70,7 @@ it('a second copy does not wait in line, and is named with the first', async () 
     {
       subject: 'web/db.shop',
       detail: expect.stringMatching(
-        /shop-db-1 on h2 \(running since .* UTC\).* shop-db-1 on h1 \(running since .*look at both/,
+        /shop-db-1 on h2 \(running since .*Z\).* shop-db-1 on h1 \(running since .*look at both/,
       ),
     },
   ]);

@@ -15,8 +15,7 @@ import {
   lastMove,
 } from '@skein/share';
 import { isSameService, placementOf, type Claim, type Move, type Placement } from '@skein/share';
-import { Outdated, withAttempts } from '../attempts';
-import { outdatedCodes } from '../endpoints/own-endpoints';
+import { Outdated, outdatedCodes, withAttempts } from '../attempts';
 import type { Needs } from '../needs';
 import { PeriodicTask } from '../periodic-task';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';

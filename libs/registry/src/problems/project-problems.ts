@@ -1,7 +1,7 @@
 // The problems of where services run: second copies, labels that say too little, and lost hosts. Pure.
 
 import { listed } from '@skein/basics';
-import { inNetwork, raise, type RaisedProblem } from '@skein/problems';
+import { inNetwork, raise, timeText, type RaisedProblem } from '@skein/problems';
 import { admitsAll, claimedName, hostsWith, projectNameOf } from '@skein/share';
 import { hostFactsOf, placedIn, type PlacedEntry } from '../placement/namesakes';
 import type { EntryState, NetworkEntry } from '../state/entries';
@@ -47,9 +47,9 @@ function firstText(state: EntryState, members: readonly PlacedEntry[]): string {
 /** An age would change the problem with each look, so the text has the time of the start. */
 function copiesText(state: EntryState, copies: readonly PlacedEntry[]): string {
   const texts = copies.map(({ endpoint }) => {
-    const time = new Date(endpoint.created.at).toISOString().slice(0, 16).replace('T', ' ');
+    const time = timeText(endpoint.created.at);
     const now = state.endpoint(endpoint.id) ? 'running since' : 'stopped, last started';
-    return `${placeOf(state, endpoint)} (${now} ${time} UTC)`;
+    return `${placeOf(state, endpoint)} (${now} ${time})`;
   });
   return listed(texts.sort(), maxNames);
 }

@@ -14,6 +14,7 @@ const compose = (labels: Labels): Labels =>
   );
 const built = compose({ project: 'shop', service: 'web', version: '5.3.0' });
 const hook = { ...built, ...compose({ hook: 'pre_start' }) };
+const committed = { ...built, ...compose({ 'container-number': '1', image: 'sha256:0' }) };
 const ofPodman = {
   ...compose({ project: 'shop', service: 'web', 'container-number': '1' }),
   'io.podman.compose.project': 'shop',
@@ -33,6 +34,13 @@ it.each([
   ['a step whose image is gone', hook, null, oneOff],
   ['another container of that image', built, built, stranger],
   ['a container whose image is gone', built, null, stranger],
+  ['a container of an image that `docker commit` has made', committed, committed, stranger],
+  [
+    'a container that Compose has made from such an image',
+    { ...committed, ...compose({ image: 'sha256:digest' }) },
+    committed,
+    { project: 'shop', service: 'web', isOneOff: false },
+  ],
 ])('%s', async (_, labels, Labels, expected) => {
   const images = new ImageLabels(async () => Labels && { Config: { Labels } });
   expect(seen('c', await images.written(labels, 'sha256:1'))).toMatchObject(expected);

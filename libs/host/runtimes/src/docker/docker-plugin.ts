@@ -50,6 +50,8 @@ export class DockerPlugin implements Part, RuntimeAnswers {
   #isConnected = false;
   /** Who has asked for the addresses of each endpoint that is not joined yet, as far as that is known. */
   readonly #askers = new Map<string, Pick<AttachRequest, 'containers' | 'isGuess' | 'addresses'>>();
+  /** The names of new containers that were refused, while the engine still undoes their starts. */
+  #refused = new Set<string | undefined>();
   /** Attaches in progress, by the endpoint's id. */
   readonly #attaching = new Map<string, Promise<unknown>>();
 
@@ -235,9 +237,13 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     // A candidate has its id too, by which the host knows a renamed container.
     const container = containers.find((candidate) => candidate.name === name) ?? { name };
     if (endpoints.hasRun(network, [container])) return;
-    const served = new Set(names?.values());
+    this.#refused = this.#refused.intersection(new Set(containers.map((each) => each.name)));
+    const served = this.#refused.union(new Set(names?.values()));
     const waiting = containers.filter((candidate) => !served.has(candidate.name));
-    if (!endpoints.hasSpareAfter(network, waiting)) throw newContainerRefused();
+    if (!endpoints.hasSpareAfter(network, waiting)) {
+      this.#refused.add(name);
+      throw newContainerRefused();
+    }
     // This gives the spare to the displaced container, before another start can take it.
     endpoints.name(id, container);
   }

@@ -86,12 +86,17 @@ export class FailedStarts {
       isDue: ({ id }) => this.#isDue(id),
       wasTried: ({ id }) => this.#failedAtMs.has(id),
     });
+    const unstarted: [cause: Container, down: Container[]][] = [];
     await inLanes(starts, async ({ container, dependents }) => {
       if (!(await this.#start(container)))
-        return void down.push(...asFailed(container, [container, ...dependents]));
+        return void unstarted.push([container, [container, ...dependents]]);
       for (const dependent of dependents)
-        if (!(await this.#start(dependent))) down.push(...asFailed(container, [dependent]));
+        if (!(await this.#start(dependent))) unstarted.push([container, [dependent]]);
     });
+    // The error may be another one now.
+    const failedNow = unstarted.length > 0 ? await runtime.failedStarts() : [];
+    for (const [cause, all] of unstarted)
+      down.push(...asFailed(failedNow.find(({ id }) => id === cause.id) ?? cause, all));
     this.down = down;
     if (down.length === 0) this.#failedAtMs.clear();
     return isWaiting ? 'waiting' : 'done';
