@@ -6,7 +6,9 @@ import { rates } from './client';
 import { policy, reachesDatabase } from './policy-step';
 import { nameInSkein, networks, type Operator, type Step } from './step';
 
-const file = '/root/shop/skein.yaml';
+const file = '/root/wanted.yaml';
+/** The trial's container `files` publishes a port in the network that the example lists last. */
+const ruleForFiles = '      - { from: outside, to: name=files, ports: [80] }';
 const both = [networks.front, networks.back].map(nameInSkein);
 
 async function protectionsOf(operator: Operator, network: string): Promise<string> {
@@ -28,6 +30,7 @@ export const configuration: Step = {
     // The export leaves out networks that only Compose has set, and the step `policy` leaves rules.
     const open = both.map((name) => `${name}: { rules: [], labels: { team: shop } }`).join(', ');
     await operator.hosts.on('h1', `echo 'networks: { ${open} }' >/root/open.yaml`);
+    await operator.hosts.on('h1', `(cat /root/shop/skein.yaml; echo '${ruleForFiles}') >${file}`);
     await operator.skein('apply -f /root/open.yaml --yes');
     await operator.skein('export >/root/before.yaml');
   },
