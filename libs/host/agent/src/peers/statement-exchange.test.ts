@@ -97,3 +97,17 @@ it.each([
   expect(receiver.current.share.endpoints.map(({ id }) => id).sort()).toEqual(['again', 'web']);
   expect([sender.sent, receiver.sent]).toEqual([[], []]);
 });
+
+it('takes a statement whose chunks overtake each other, without a repetition', async () => {
+  const sender = hostOf('h1', [db, web]);
+  const receiver = hostOf('h2', [db, web]);
+  const use = sender.own.running('db') as OwnEndpoint;
+  sender.own.apply(use, { kind: 'stop', mayReturn: true });
+  sender.own.apply(use, { kind: 'start', facts: { id: 'again' } });
+  for (const host of [sender, receiver]) await host.program();
+  for (const frame of receiver.sent.splice(0))
+    sender.exchange.receive('n1', probeOf('h2').address, frame);
+  for (const frame of sender.sent.toReversed())
+    receiver.exchange.receive('n1', probeOf('h1').address, frame);
+  expect(receiver.current.share.endpoints.map(({ id }) => id).sort()).toEqual(['again', 'web']);
+});

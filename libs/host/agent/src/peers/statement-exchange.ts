@@ -63,8 +63,14 @@ interface Peer extends Receiver {
   askedAtMs: number;
   greetedAtMs: number;
   heardAtMs?: number;
-  /** The parts of its statement that have arrived, in order. */
-  begun?: { readonly version: string; readonly chunks: string[] } | undefined;
+  begun?: Begun | undefined;
+}
+
+/** The chunks of a statement that have arrived. Datagrams may overtake each other. */
+interface Begun extends Pick<Chunk, 'version' | 'count'> {
+  readonly chunks: string[];
+  /** How many have arrived before the first gap. */
+  held: number;
 }
 
 interface Prepared {
@@ -206,15 +212,9 @@ export class StatementExchange {
   #greet(peer: Peer, kind: Hello['kind']): void {
     const { time } = this.options;
     const yours = peer.heard?.version ?? none;
-    const { version: begun = none, chunks = [] } = peer.begun ?? {};
+    const { version: begun = none, held: chunksHeld = 0 } = peer.begun ?? {};
     if (kind === 'hello') peer.greetedAtMs = time.monotonicMs();
-    this.#send(peer, {
-      kind,
-      mine: this.#statementFor(peer).version,
-      yours,
-      begun,
-      chunksHeld: chunks.length,
-    });
+    this.#send(peer, { kind, mine: this.#statementFor(peer).version, yours, begun, chunksHeld });
   }
 
   #takeHello(peer: Peer, { kind, mine, yours, begun, chunksHeld }: Hello): void {
@@ -246,12 +246,14 @@ export class StatementExchange {
     const { own, heard, revived, current, sealing, mailbox, logger } = this.options;
     const { networkId, host } = peer;
     if (peer.heard?.version === version) return;
-    if (index === 0) peer.begun = { version, chunks: [] };
-    if (peer.begun?.version !== version || peer.begun.chunks.length !== index) return;
-    const { chunks } = peer.begun;
-    chunks.push(text);
-    if (chunks.length < count)
-      return chunks.length % windowChunks === 0 ? this.#greet(peer, 'reply') : undefined;
+    if (peer.begun?.version !== version || peer.begun.count !== count)
+      peer.begun = { version, count, chunks: [], held: 0 };
+    const { begun } = peer;
+    const { chunks } = begun;
+    const windowEnd = (Math.floor(begun.held / windowChunks) + 1) * windowChunks;
+    chunks[index] = text;
+    while (begun.held in chunks) begun.held += 1;
+    if (begun.held < count) return begun.held >= windowEnd ? this.#greet(peer, 'reply') : undefined;
     peer.begun = undefined;
     const opened = sealing.open(chunks.join('')) ?? '';
     const statement = tryOr(() => statementSchema.parse(JSON.parse(opened)), undefined);
