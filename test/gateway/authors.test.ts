@@ -21,7 +21,10 @@ const withoutEvents = [
   ...['readForward', 'writeForward', 'readForwardBytes', 'writeForwardBytes', 'closeForward'],
   ...['grantLease', 'keepLeaseAlive', 'revokeLease'],
 ];
-/** These need installed or failed managers, or Docker. The gateway records them as it does `drainHost`. */
+/**
+ * These need installed or failed managers, or Docker. The gateway records them as it does
+ * `drainHost`.
+ */
 const notRun = [
   ...['recordManagers', 'promoteHost', 'demoteHost', 'setLayout', 'rollOutSecrets'],
   ...['recoverReplica', 'unlockReplica', 'rotateReplicaKey', 'startTest', 'moveService'],

@@ -62,7 +62,8 @@ export const policy: Step = {
       await operator.skein(`policy apply ${network} -f /root/${network}.yaml`);
     }
     const rules = [await rulesOf(operator, front), await rulesOf(operator, back)];
-    const [nginx, web] = ['nginx', 'web'].map((name) => `service=${name},${ofShop}`);
+    const nginx = `service=nginx,${ofShop}`;
+    const web = `service=web,${ofShop}`;
     const wanted = `${nginx} to ${web} 8000, outside to ${nginx} 80`;
     demandEqual(`the rules of ${front}`, rules[0] ?? '', wanted);
     await setPolicy(operator, 'deny');

@@ -148,7 +148,8 @@ it.each<[string, Fields]>([
 });
 
 it('an alias that somebody has written is shared by all projects', () => {
-  const [one, other] = [ofShop, ofBlog].map((own) => ({ ...own, aliases: ['site'] }));
+  const one = { ...ofShop, aliases: ['site'] };
+  const other = { ...ofBlog, aliases: ['site'] };
   expect(ask('site', [zoneOf('proxy', one!, other!, client('shop'))])).toBe('1,2');
 });
 

@@ -255,7 +255,9 @@ export const endpointRecordSchema = z.object({
   device: deviceSchema.optional(),
   /** Absent in old records, and if it was attached by an API request. */
   container: containerSchema.optional(),
-  /** The service of its container, and where that may run. Absent: the rule does not apply to it. */
+  /**
+   * The service of its container, and where that may run. Absent: the rule does not apply to it.
+   */
   placement: placementSchema.optional(),
   /** Only in a network with `discovery`. */
   listings: listingsSchema.optional(),

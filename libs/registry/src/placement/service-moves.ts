@@ -45,7 +45,9 @@ export class ServiceMoves extends PeriodicTask {
     super(options.time, retryMs, () => this.#finishAll());
   }
 
-  /** Moves the service in each network that its containers are in, since each can refuse a start. */
+  /**
+   * Moves the service in each network that its containers are in, since each can refuse a start.
+   */
   async move(
     request: ParsedRequestOf<typeof moveServiceContract>,
     context: RequestContext,

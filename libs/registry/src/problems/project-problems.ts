@@ -1,4 +1,5 @@
-// The problems of where services run: second copies, labels that say too little, and lost hosts. Pure.
+// The problems of where services run: second copies, labels that say too little, and lost hosts.
+// Pure.
 
 import { listed } from '@skein/basics';
 import { inNetwork, raise, timeText, type RaisedProblem } from '@skein/problems';

@@ -159,7 +159,8 @@ export class RestoreMerge {
     for (const [id, added] of widened) await this.#widen(id, added);
     await this.options.moves.adopt(reported, context());
     await this.#restoreTunnels();
-    // Invariant (P1): a host that has rebooted meanwhile has not got its addresses, so it reports again.
+    // Invariant (P1): a host that has rebooted meanwhile has not got its addresses, so it reports
+    // again.
     if (this.#awaited().length > 0) return;
     const { succeeded, revision } = await store.txn({
       compare: [fence()],

@@ -12,8 +12,9 @@ function membersIn(state: EntryState, networkId: string): EndpointEntry[] {
 }
 
 /**
- * Returns the service that a name means to a client of `ownProject`, as the resolver does: `app.shop`
- * is that of `shop`, and `app` the client's own or else the oldest. Any other name is returned as it is.
+ * Returns the service that a name means to a client of `ownProject`, as the resolver does:
+ * `app.shop` is that of `shop`, and `app` the client's own or else the oldest. Any other name is
+ * returned as it is.
  */
 export function meantService(
   state: EntryState,

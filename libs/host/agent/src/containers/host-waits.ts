@@ -1,5 +1,5 @@
-// Keeps a runtime waiting until the other hosts know of its container (P6). Each wait is bounded, and
-// without a manager this host tells the others itself (P12).
+// Keeps a runtime waiting until the other hosts know of its container (P6). Each wait is bounded,
+// and without a manager this host tells the others itself (P12).
 
 import { atMost, type Time, type Waiters } from '@skein/basics';
 import { describeOwnContract, SkeinError } from '@skein/contracts';
@@ -32,7 +32,10 @@ export interface HostWaitsOptions {
 const descriptionWaitMs = 3_000;
 /** How long it then waits for a silent host, which may be the manager that has just failed. */
 const peersWaitMs = 300;
-/** How long a container that the host has run before waits for a manager that seems to be there. A drained host is refused meanwhile. */
+/**
+ * How long a container that the host has run before waits for a manager that seems to be there. A
+ * drained host is refused meanwhile.
+ */
 export const storeWaitMs = 1_500;
 /** A start without a manager needs this much of its limit for the other hosts and its runtime. */
 export const finishAloneMs = 5_000;
@@ -93,8 +96,9 @@ export class HostWaits {
   }
 
   /**
-   * Waits until the other hosts have what this one has just noted about a container. `byRegistry` waits for them once the store has it. If
-   * the store does not get it in time, they are told directly.
+   * Waits until the other hosts have what this one has just noted about a container. `byRegistry`
+   * waits for them once the store has it. If the store does not get it in time, they are told
+   * directly.
    */
   async #reachHosts(
     id: string,

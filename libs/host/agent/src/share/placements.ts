@@ -67,7 +67,10 @@ export function isOfEarlierRegistry(share: Share, networkId: string, name: strin
   return namesakesIn(share, networkId, name).some(({ item }) => item.placement === undefined);
 }
 
-/** A registry of 0.8.0 hides a container's name if another holds it. The container runs all the same. */
+/**
+ * A registry of 0.8.0 hides a container's name if another holds it. The container runs all the
+ * same.
+ */
 export function placedByEarlierRegistry(item: ShareEndpoint, claim: Claim, share: Share): Placed[] {
   const placement = item.placement === undefined && item.sandbox && placementOfItem(item);
   if (!placement || !isOfEarlierRegistry(share, item.networkId, claim.name)) return [];

@@ -237,7 +237,8 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     // A candidate has its id too, by which the host knows a renamed container.
     const container = containers.find((candidate) => candidate.name === name) ?? { name };
     if (endpoints.hasRun(network, [container])) return;
-    this.#refused = this.#refused.intersection(new Set(containers.map((each) => each.name)));
+    const starting = new Set(containers.map((candidate) => candidate.name));
+    this.#refused = this.#refused.intersection(starting);
     const served = this.#refused.union(new Set(names?.values()));
     const waiting = containers.filter((candidate) => !served.has(candidate.name));
     if (!endpoints.hasSpareAfter(network, waiting)) {

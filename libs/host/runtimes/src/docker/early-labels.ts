@@ -1,6 +1,7 @@
-// Finds the name and the labels of a container while the engine waits for the plugin, so that a second copy does not start, and rules know it before its first packet. The
-// call does not name the container, and the engine does not answer an inspection of it. But the network's object names its endpoints, and
-// lists need no lock. Neither has the aliases.
+// Finds the name and the labels of a container while the engine waits for the plugin, so that a
+// second copy does not start, and rules know it before its first packet. The call does not name the
+// container, and the engine does not answer an inspection of it. But the network's object names its
+// endpoints, and lists need no lock. Neither has the aliases.
 
 import type { EndpointDescription } from '@skein/contracts';
 import { projectLabel, projectOf } from '@skein/share';
