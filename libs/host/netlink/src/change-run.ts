@@ -243,20 +243,32 @@ export class ChangeRun {
     lookUp: (device: string) => number | undefined,
   ): void {
     const indexOf = (device: string) => this.#indexes.getOrInsertComputed(device, lookUp);
+    this.#send(namespace, changes, (change) => rowRequests(change, indexOf));
+    const written = changes.filter((change) => !this.#faults.has(change));
+    const moved = written.filter((change) => staleRowRequests(change, indexOf).length > 0);
+    if (moved.length === 0) return;
+    // The cache still sends frames to the former device, which drops them once its row has gone.
+    this.machine.fastPath.forgetFlows();
+    this.#send(namespace, moved, (change) => staleRowRequests(change, indexOf));
+  }
+
+  #send(
+    namespace: OpenNamespace,
+    changes: readonly Change[],
+    requestsOf: (change: Change) => Request[],
+  ): void {
     const requests: Request[] = [];
     const owners: Change[] = [];
-    const add = (change: Change, requestsOf: typeof rowRequests): void => {
+    for (const change of changes) {
       try {
-        for (const request of requestsOf(change, indexOf)) {
+        for (const request of requestsOf(change)) {
           requests.push(request);
           owners.push(change);
         }
       } catch (thrown) {
         this.#fail(change, thrown);
       }
-    };
-    for (const change of changes) add(change, rowRequests);
-    for (const change of changes) if (!this.#faults.has(change)) add(change, staleRowRequests);
+    }
     namespace.socket.tryAll(requests).forEach((error, at) => this.#fail(owners[at], error));
   }
 
