@@ -117,6 +117,20 @@ it.each([35, 65, 90, 180])(
   },
 );
 
+// The agent's first list still has the container, and its inspection finds none.
+it('forgets a container whose removal has waited for a stopped agent, without a manager', async () => {
+  cluster.turnManagersOff();
+  await cluster.wait(12_000);
+  worker.killAgent();
+  await cluster.wait(40_000);
+  const removal = worker.engine.remove(db);
+  await cluster.wait(43_000);
+  worker.startAgent();
+  await cluster.finish(removal);
+  await cluster.wait();
+  expect(pluggedOn(worker)).toEqual([]);
+});
+
 it('drains the traffic of a host that cannot reach NATS and has restarted a backend', async () => {
   cluster.nats.network.cut(worker.id, natsName);
   cluster.nats.network.cut(natsName, worker.id);

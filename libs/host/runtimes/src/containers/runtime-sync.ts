@@ -177,6 +177,8 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
     this.noteActivity();
     if (kind === 'started' || kind === 'removed') this.starts.refresh();
     if (kind === 'removed' || kind === 'disconnected' || kind === 'renamed') this.#removals.wake();
+    // The calls of its stop were lost, and only a comparison finds what it has left behind.
+    if (kind === 'removed' && this.reporter.isAttached(event.id)) this.compare();
     this.reporter.handle(event);
   }
 

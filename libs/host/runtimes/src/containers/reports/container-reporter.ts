@@ -72,6 +72,14 @@ export class ContainerReporter<Inspected extends Container = Container> {
     for (const reported of this.#reported.values()) reported.sent = undefined;
   }
 
+  /** Whether the container has had an endpoint that its runtime has not detached yet. */
+  isAttached(containerId: string): boolean {
+    const attached = this.options.runtime.endpoints();
+    return this.#reported
+      .entries()
+      .some(([id, reported]) => reported.containerId === containerId && attached.has(id));
+  }
+
   handle(event: ContainerEvent): void {
     const { id } = event;
     switch (event.kind) {
@@ -93,7 +101,7 @@ export class ContainerReporter<Inspected extends Container = Container> {
         return this.#reportAfter(0, id);
       case 'ended':
         // Most runtimes have detached the container by now.
-        if (this.#owners.has(id) || this.#isAttached(id)) this.#reportAfter(0, id);
+        if (this.#owners.has(id) || this.isAttached(id)) this.#reportAfter(0, id);
         return;
       case 'disconnected':
         return;
@@ -113,6 +121,9 @@ export class ContainerReporter<Inspected extends Container = Container> {
         namespaceOwner ? [[id, namespaceOwner]] : [],
       ),
     );
+    // A container may be removed before its inspection, and leave its endpoints behind.
+    for (const listed of containers)
+      for (const { endpoint } of skeinAttachments(listed)) this.#reportedOf(endpoint.id, listed);
     let hasFailed = false;
     for (const { id } of containers.filter((listed) => skeinAttachments(listed).length > 0))
       await this.report(id).catch((thrown: unknown) => {
@@ -244,10 +255,7 @@ export class ContainerReporter<Inspected extends Container = Container> {
     const facts = { host, network, committed, guests };
     const description = { ...descriptionOf(container, attachment, facts), ...routes };
     const text = JSON.stringify(description);
-    const reported = this.#reported.getOrInsert(id, {
-      containerId: container.id,
-      project: container.project,
-    });
+    const reported = this.#reportedOf(id, container);
     // The store may have lost a description, as in a restore.
     const isKept = committed === undefined || isCommitted(description, committed);
     if (isKept && reported.sent === text) return;
@@ -310,11 +318,8 @@ export class ContainerReporter<Inspected extends Container = Container> {
     });
   }
 
-  #isAttached(containerId: string): boolean {
-    const attached = this.options.runtime.endpoints();
-    return this.#reported
-      .entries()
-      .some(([id, reported]) => reported.containerId === containerId && attached.has(id));
+  #reportedOf(endpointId: string, { id, project }: ListedContainer): Reported {
+    return this.#reported.getOrInsert(endpointId, { containerId: id, project });
   }
 
   #networkOf({ endpoint }: SkeinAttachment): ShareNetwork | undefined {
