@@ -11,8 +11,7 @@ services:
     image: shop
     command: python3 /shop/web.py
     init: true
-    # nginx resolves this name only once, so it needs a service address from the first replica on.
-    labels: { skein.service.address: 'true', skein.spread: 'true' }
+    labels: { skein.spread: 'true' }
     volumes: ['./:/shop:ro,z']
     restart: unless-stopped
     healthcheck:

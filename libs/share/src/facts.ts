@@ -112,6 +112,7 @@ export interface EndpointFact {
 /** A committed service. */
 export interface ServiceFact {
   readonly addresses?: string[] | undefined;
+  readonly formerAddresses?: string[] | undefined;
   readonly options?: ServiceOptions | undefined;
   /** Nobody has declared it. */
   readonly isImplied?: true | undefined;

@@ -209,7 +209,7 @@ const backendSchema = z.object({
 export type SharedBackend = z.output<typeof backendSchema>;
 export type BackendState = SharedBackend['state'];
 
-/** A service that has addresses or published ports. */
+/** A service that has addresses, former addresses or published ports. */
 export const shareServiceSchema = z.object({
   /** `networkId/name`. */
   id: z.string(),
@@ -217,6 +217,8 @@ export const shareServiceSchema = z.object({
   name: endpointNameSchema,
   /** Empty in a network without service addresses. */
   addresses: z.array(addressSchema),
+  /** They lead to its backends too, but its name does not resolve to them. */
+  formerAddresses: z.array(addressSchema).optional(),
   options: serviceOptionsSchema.optional(),
   /** Only those that this host accepts. */
   ports: z.array(sharedPortSchema).optional(),

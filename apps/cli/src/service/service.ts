@@ -128,6 +128,7 @@ function describe(service: ServiceView, out: Session['out']): string {
     ['project', service.project],
     ['network', service.network],
     ['addresses', addresses.join(', ') || undefined],
+    ['former addresses', service.formerAddresses?.join(', ')],
     ['resolves to', owner && `${owner.sharedName ?? owner.name}, whatever its health`],
     ['ports', portsText(service.publishing)],
     ['affinity', options.affinity],

@@ -39,8 +39,8 @@ export class FlowPeers {
   }
 
   /** Notes the backends too, since a host that only publishes a port knows no endpoints. */
-  putService({ name, addresses: own, backends }: ShareService): void {
-    for (const text of own) this.#services.set(text, name);
+  putService({ name, addresses: own, formerAddresses = [], backends }: ShareService): void {
+    for (const text of [...own, ...formerAddresses]) this.#services.set(text, name);
     for (const { endpointId, addresses } of backends) {
       for (const text of addresses) {
         if (!this.#isOther(text, endpointId) && !this.#isBackend(text)) continue;
@@ -49,8 +49,8 @@ export class FlowPeers {
     }
   }
 
-  removeService({ addresses: own, backends }: ShareService): void {
-    for (const text of own) this.#services.delete(text);
+  removeService({ addresses: own, formerAddresses = [], backends }: ShareService): void {
+    for (const text of [...own, ...formerAddresses]) this.#services.delete(text);
     for (const text of backends.flatMap(({ addresses }) => addresses)) {
       if (this.#isBackend(text)) this.#release(text);
     }

@@ -10,6 +10,7 @@ import { allocateAll, type Allocation, type Dependencies } from './allocate';
 import { attach, update } from './attach';
 import { detach, type DetachReply } from './detach';
 import { type WrittenKind } from './endpoint-index';
+import { followFormerAddresses } from './former-addresses';
 import { type Change, type NetworkView } from './network-view';
 import {
   accept,
@@ -112,6 +113,8 @@ export class Batch {
     if (this.contradicts(dependencies)) return null;
     const outcome = this.decide(command, dependencies);
     if (!outcome.ok) view.rollBack(mark);
+    const hasRoom = (): boolean => this.size(dependencies.size + 2) <= this.limit;
+    followFormerAddresses(view, { cause: command.cause, mark, hasRoom });
     // A repeated command may itself have changed the keys in its conditions.
     if (outcome.ok && 'isRepeated' in outcome.reply) dependencies.conditions.clear();
     const size = this.size(dependencies.size + 1);

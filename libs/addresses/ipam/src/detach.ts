@@ -77,5 +77,6 @@ function detachmentOf(view: NetworkView, endpointId: string, { cause }: CommandO
   const [sortable] = view.heldByEndpoint(endpointId);
   const { host, bootId } = (sortable && view.entry(sortable)?.record) || {};
   const networkId = view.network.id;
-  return { endpointId, networkId, host, bootId, state: 'detached', cause } as const;
+  const { lastOwner } = view.endpoints.detachment(endpointId) ?? {};
+  return { endpointId, networkId, host, bootId, state: 'detached', lastOwner, cause } as const;
 }

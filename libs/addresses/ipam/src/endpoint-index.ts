@@ -1,7 +1,8 @@
 // Endpoints, names, services and detachments of a network in the memory of its active actor, with their revisions. Contains only the fields
 // that decisions need, since a network may have 50,000 endpoints.
 
-import { bearerOf, projectNameOf, serviceNameOf, serviceNamesOf } from '@skein/share';
+import { bearerOf, containerNameOf, isOneOff, isSecondCopy } from '@skein/share';
+import { projectNameOf, serviceNameOf, serviceNamesOf } from '@skein/share';
 import type { NameBearer } from '@skein/share';
 import {
   namedRecordOf,
@@ -12,6 +13,7 @@ import {
 } from './records';
 
 export interface KnownEndpoint extends NameBearer {
+  readonly id: string;
   /** The name first, then the aliases. */
   readonly names: readonly string[];
   /** Its service, and the names that it shares with their holders. */
@@ -20,11 +22,12 @@ export interface KnownEndpoint extends NameBearer {
   readonly own: { readonly service: string | undefined; readonly project: string } | undefined;
 }
 
-interface KnownDetachment {
+export interface KnownDetachment {
   readonly state: DetachmentRecord['state'];
   /** Id of the command that detached the endpoint. */
   readonly command: string | undefined;
   readonly isKept: boolean;
+  readonly lastOwner: DetachmentRecord['lastOwner'];
 }
 
 /** Kinds of keys whose value is given by the command. */
@@ -48,10 +51,16 @@ export class EndpointIndex {
     }),
     /** The id of the endpoint that has the name. */
     name: new Table<string>(),
-    service: new Table<ServiceRecord>(),
+    service: new Table<ServiceRecord>((before, after) => {
+      for (const address of before?.formerAddresses ?? []) this.#byFormer.delete(address);
+      if (after === undefined) return;
+      for (const address of after.formerAddresses ?? []) this.#byFormer.set(address, after);
+    }),
     detachment: new Table<KnownDetachment>(),
   };
   readonly #members = new Map<string, Set<KnownEndpoint>>();
+  /** Services by their former addresses. */
+  readonly #byFormer = new Map<string, ServiceRecord>();
   /** Endpoints whose released addresses rest or were given to others early, with the command that detached each. */
   readonly #resting = new Map<string, string | undefined>();
   /** Endpoints by the command that detached them. Built when it is first needed. */
@@ -79,6 +88,14 @@ export class EndpointIndex {
 
   service(name: string): ServiceRecord | undefined {
     return this.#tables.service.get(name);
+  }
+
+  get hasFormerAddresses(): boolean {
+    return this.#byFormer.size > 0;
+  }
+
+  serviceWithFormer(address: string): ServiceRecord | undefined {
+    return this.#byFormer.get(address);
   }
 
   /** Number of service records. */
@@ -249,11 +266,18 @@ function knownEndpoint(record: EndpointDraft): KnownEndpoint {
   const services = joined.length === 0 ? noNames : [...new Set(joined)];
   const project = projectNameOf(record);
   const own = project === undefined ? undefined : { service: serviceNameOf(record), project };
-  return { ...bearerOf(record), names: namesOf(record), services, own };
+  return { ...bearerOf(record), id: record.id, names: namesOf(record), services, own };
 }
 
-function knownDetachment({ state, cause, kept }: DetachmentRecord): KnownDetachment {
-  return { state, command: cause.command, isKept: kept !== undefined };
+function knownDetachment(record: DetachmentRecord): KnownDetachment {
+  const { state, cause, kept } = record;
+  const lastOwner = kept ? lastOwnerOf(kept) : record.lastOwner;
+  return { state, command: cause.command, isKept: kept !== undefined, lastOwner };
+}
+
+function lastOwnerOf(kept: EndpointDraft): KnownDetachment['lastOwner'] {
+  if (kept.keptAs === 'spare' || isOneOff(kept) || isSecondCopy(kept)) return undefined;
+  return { name: serviceNameOf(kept) ?? containerNameOf(kept), project: projectNameOf(kept) };
 }
 
 /** Values by id, with the revision of the key's last write. The revision is 0 for a value that is not committed. */

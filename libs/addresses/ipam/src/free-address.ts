@@ -3,6 +3,7 @@
 import type { AddressRecord } from '@skein/contracts';
 import {
   addressFromSortable,
+  formatAddress,
   sortableAddress,
   type Address,
   type Cidr,
@@ -23,16 +24,30 @@ interface Wanted {
 }
 
 /**
- * The next free address (next-fit) in the first subnet that has any, else one that has rested long enough, else the one that has rested
- * longest. Null if the pool is exhausted.
+ * The next free address (next-fit) in the first subnet that has any, else one that has rested long
+ * enough, else the one that has rested longest. A name's former address comes after all of those.
+ * Null if the pool is exhausted.
  */
 export function findAddress(
   view: NetworkView,
-  { family, range, isForService = false }: Wanted,
+  wanted: Wanted,
   { monotonicMs }: { readonly monotonicMs: number },
 ): Chosen | null {
+  const { endpoints } = view;
+  const isFormer = (one: Address): boolean =>
+    endpoints.serviceWithFormer(formatAddress(one)) !== undefined;
+  const unknown = endpoints.hasFormerAddresses && findExcept(view, wanted, monotonicMs, isFormer);
+  return unknown || findExcept(view, wanted, monotonicMs, () => false);
+}
+
+function findExcept(
+  view: NetworkView,
+  { family, range, isForService = false }: Wanted,
+  monotonicMs: number,
+  isLeftOut: (address: Address) => boolean,
+): Chosen | null {
   const pools = view.pools.filter((one) => one.cidr.family === family);
-  const isOccupied = (one: Address): boolean => view.isRecorded(one);
+  const isOccupied = (one: Address): boolean => view.isRecorded(one) || isLeftOut(one);
   for (const pool of pools) {
     const address = isForService ? pool.findLastFree(isOccupied) : pool.findFree(isOccupied, range);
     if (address !== null) return { pool, address };
@@ -41,7 +56,7 @@ export function findAddress(
   for (const [sortable, restedAt] of view.resting()) {
     const address = addressFromSortable(sortable);
     const own = pools.find((one) => one.isDynamic(address, range));
-    if (own === undefined) continue;
+    if (own === undefined || isLeftOut(address)) continue;
     if (best === null || restedAt < best.restedAt) best = { address, pool: own, restedAt };
     if (best.restedAt <= monotonicMs) break;
   }

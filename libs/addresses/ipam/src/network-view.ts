@@ -6,7 +6,7 @@ import type { AddressRecord, Cause, MacRecord } from '@skein/contracts';
 import { addressFromSortable, sortableAddress, type Address, type Family } from '@skein/ip';
 import { type BeliefEntry } from './belief';
 import { EndpointIndex, type WrittenChange } from './endpoint-index';
-import { type KeyValue, type NetworkRecord, type Versioned } from './records';
+import { type KeyValue, type NetworkRecord, type ServiceRecord, type Versioned } from './records';
 import { SubnetPool } from './subnet-pool';
 
 /** All data of a network, read at one revision. */
@@ -180,6 +180,16 @@ export class NetworkView {
     const networkId = this.network.id;
     const record = { endpointId, networkId, state: 'detached' } as const;
     this.endpoints.writeDetachment(endpointId, { ...record, cause: { ...cause, command } });
+  }
+
+  /** Replaces what has been written for the service since `mark`, so that its key has one write. */
+  rewriteService(record: ServiceRecord, mark: number): void {
+    const at = this.journal.findLastIndex(
+      ({ kind, id }) => kind === 'service' && id === record.name,
+    );
+    const [earlier] = at >= mark ? this.journal.splice(at, 1) : [];
+    if (earlier?.kind === 'service') this.endpoints.undo(earlier);
+    this.endpoints.writeService(record.name, record);
   }
 
   writeMac(mac: string, record: MacRecord | null): void {

@@ -74,6 +74,8 @@ export interface ServiceRecord extends Pick<ServiceFact, 'options' | 'keepsAddre
   readonly networkId: string;
   readonly name: string;
   readonly addresses?: readonly string[] | undefined;
+  readonly formerAddresses?: readonly string[] | undefined;
+  readonly firstAddresses?: readonly string[] | undefined;
   readonly isImplied?: true | undefined;
   readonly project?: string | undefined;
   readonly idleSince?: number | undefined;

@@ -11,7 +11,7 @@ import {
   type Family,
 } from '@skein/ip';
 import { canonicalJson, hasServiceAddresses, needsAddresses, serviceLimits } from '@skein/share';
-import { familyNames } from './allocate';
+import { familyNames, textOf } from './allocate';
 import { type DetachContext } from './detach';
 import { type KnownEndpoint } from './endpoint-index';
 import { findAddress, holdAddress } from './free-address';
@@ -49,7 +49,12 @@ export function settleService(
   });
   const isImplied = wanted === undefined && isVip && endpoints.membersOf(name) > 0;
   const record = isImplied ? impliedService(view, name, context) : wanted;
-  if (record == null || (record.isImplied === true && !isVip)) {
+  const projects = record?.isImplied && !context.defersServices ? endpoints.projectsOf(name) : [];
+  const project = projects.find((own) => own === record?.project) ?? projects[0] ?? record?.project;
+  // Invariant (P16): the clients of one project never get to the next one that has the name.
+  const isTakenOver = record?.project !== undefined && project !== record.project;
+  const formers = isTakenOver ? [] : formersLeft(view, stored);
+  if (record == null || (record.isImplied === true && !isVip && formers.length === 0)) {
     releaseOthers(view, name, [], context);
     if (stored !== undefined) endpoints.writeService(name, null);
     return undefined;
@@ -58,10 +63,6 @@ export function settleService(
     return 'limit';
   }
   const families = isVip ? view.families : [];
-  const projects = record.isImplied && !context.defersServices ? endpoints.projectsOf(name) : [];
-  const project = projects.find((own) => own === record.project) ?? projects[0] ?? record.project;
-  // Invariant (P16): the clients of one project never get to the next one that has the name.
-  const isTakenOver = record.project !== undefined && project !== record.project;
   const found = families.map((family) =>
     addressFor(view, record, { family, isTakenOver }, context),
   );
@@ -69,8 +70,11 @@ export function settleService(
   releaseOthers(view, name, held.map(sortableAddress), context);
   // On the clock of the registry, which also decides when it expires.
   const { addresses: _, keepsAddress: __, idleSince = context.cause.at, ...rest } = record;
+  const firsts = isVip && !isTakenOver ? firstAddressesOf(view, name, stored) : [];
   const next: ServiceRecord = {
     ...rest,
+    formerAddresses: formers.length > 0 ? formers : undefined,
+    firstAddresses: firsts.length > 0 ? firsts : undefined,
     ...(project !== undefined && { project }),
     ...(isVip && network.services === 'auto' && { keepsAddress: true }),
     ...(held.length === 0 ? {} : { addresses: held.map(formatAddress) }),
@@ -82,10 +86,33 @@ export function settleService(
   return context.defersServices ? undefined : families[found.indexOf(null)];
 }
 
+/** A change of the network may have reserved a former address, or removed its subnet. */
+function formersLeft(view: NetworkView, stored: ServiceRecord | undefined): string[] {
+  if (!hasServiceAddresses(view.network)) return [];
+  return (stored?.formerAddresses ?? []).filter((former) => isAvailable(view, address(former)));
+}
+
+/** Returns the addresses to which the name has resolved before it got a service address. */
+function firstAddressesOf(
+  view: NetworkView,
+  name: string,
+  stored: ServiceRecord | undefined,
+): readonly string[] {
+  if (stored?.addresses !== undefined) return stored.firstAddresses ?? [];
+  if (view.network.services !== 'auto') return [];
+  const joining = new Set(
+    view.changes().flatMap(({ kind, id }) => (kind === 'endpoint' ? id : [])),
+  );
+  const [first] = view.endpoints
+    .bearersOf(name)
+    .filter(({ id, isSecondCopy }) => !joining.has(id) && !isSecondCopy);
+  return view.heldByEndpoint(first?.id ?? '').map(textOf);
+}
+
 export function impliedService(
   { network }: NetworkView,
   name: string,
-  { cause: created }: ServiceContext,
+  { cause: created }: Pick<ServiceContext, 'cause'>,
 ): ServiceRecord {
   return { networkId: network.id, name, labels: {}, isImplied: true, created };
 }

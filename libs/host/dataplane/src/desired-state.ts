@@ -358,7 +358,7 @@ export class DesiredState {
     const known = this.#networks.get(service.networkId) as KnownNetwork;
     const { network, netns } = known;
     this.#derive(verb, { type: 'service', network, netns, service });
-    if (service.addresses.length > 0) this.#countAddressed(verb, known);
+    if (service.addresses.length > 0 || service.formerAddresses) this.#countAddressed(verb, known);
     this.#deriveMembers(verb, publishedMembers(service));
     for (const backend of publishedBackends(service)) {
       if (backend.host !== this.#settings.self) this.#deriveEndpoint(verb, backend);

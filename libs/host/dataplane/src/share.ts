@@ -100,6 +100,8 @@ export interface OverlayService {
   readonly name: string;
   /** Without prefix length, at most one for each family. */
   readonly addresses: readonly string[];
+  /** Those of its earlier containers, which lead to it too. */
+  readonly formerAddresses?: readonly string[] | undefined;
   readonly options?:
     | { readonly affinity?: 'client' | undefined; readonly prefersLocal?: boolean | undefined }
     | undefined;

@@ -57,6 +57,8 @@ export const serviceViewSchema = z.object({
   name: endpointNameSchema,
   /** One for each family, if the network's option `services` gives it any. */
   addresses: z.array(addressSchema).optional(),
+  /** Addresses of earlier containers that still lead to it, since clients may remember them. */
+  formerAddresses: z.array(addressSchema).optional(),
   /** Those in effect: its own, and those of its backends' labels. */
   options: serviceOptionsSchema.optional(),
   /** When it is deleted, unless it gets a backend or is declared. */

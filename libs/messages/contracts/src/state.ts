@@ -277,6 +277,10 @@ export const serviceRecordSchema = z.object({
   options: serviceOptionsSchema.optional(),
   /** One for each family, in a network with service addresses. */
   addresses: z.array(addressSchema).optional(),
+  /** Free addresses to which its name has resolved, oldest first. They still lead to it. */
+  formerAddresses: z.array(addressSchema).optional(),
+  /** Those of the container that had the name alone. They become former ones at their release. */
+  firstAddresses: z.array(addressSchema).optional(),
   /** Nobody has declared it. The record exists only for its addresses. */
   isImplied: z.literal(true).optional(),
   /** The service got its addresses under `services: 'auto'`, and keeps them with one backend. */
@@ -361,6 +365,8 @@ export const detachmentRecordSchema = z.object({
    * (P12).
    */
   kept: endpointRecordSchema.optional(),
+  /** Once a stopped container is given up: the name that has led to it, and its project. */
+  lastOwner: z.object({ name: z.string(), project: z.string().optional() }).optional(),
   cause: causeSchema,
 });
 export type DetachmentRecord = z.output<typeof detachmentRecordSchema>;

@@ -59,6 +59,6 @@ function hasOnlyUnready(service: KnownService): boolean {
 }
 
 function isAloneBehindAddress({ shared }: KnownService): boolean {
-  if (shared?.isAutomatic !== true) return false;
+  if (shared?.isAutomatic !== true || shared.addresses.length === 0) return false;
   return shared.backends.filter(({ state }) => state !== 'gone').length === 1;
 }

@@ -80,7 +80,8 @@ export class ServiceUpkeep extends PeriodicTask {
     if (network.services === 'auto' && families > 0 && !record.keepsAddress) return true;
     if (record.isImplied !== true) return false;
     const isIdle = members.size === 0 && !view.endpointNamed(networkId, name);
-    return families === 0 || isIdle !== (record.idleSince !== undefined);
+    const isNeeded = families > 0 || record.formerAddresses !== undefined;
+    return !isNeeded || isIdle !== (record.idleSince !== undefined);
   }
 
   async #settle(services: readonly KnownService[], expiry?: { idleBefore: number }): Promise<void> {

@@ -40,6 +40,7 @@ export function serviceView(
     networkId: network.id,
     name,
     addresses: record?.addresses ?? [],
+    ...(record?.formerAddresses && { formerAddresses: record.formerAddresses }),
     ...(project && { project }),
     ...(resolvesTo && { resolvesTo }),
     ...(options && { options }),

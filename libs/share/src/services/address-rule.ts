@@ -3,6 +3,7 @@
 
 import type { EndpointFact, ServiceFact } from '../facts';
 import type { HostOptions } from '../host-options';
+import { expectsReplicas } from './claims';
 import { isOneOff, oneOffLabel } from './compose-labels';
 import { isEnding } from './member-names';
 import { ownershipOf, withoutOtherOwners, type Ownership } from './name-owners';
@@ -13,6 +14,7 @@ import { isSecondCopy, type PlacedRecord } from './stored-placement';
 export interface NameBearer extends Pick<EndpointFact, 'host' | 'unready' | 'labels'> {
   readonly isSecondCopy?: boolean | undefined;
   readonly ownership?: Ownership | undefined;
+  readonly expectsReplicas?: boolean | undefined;
 }
 
 export interface NameFacts {
@@ -35,7 +37,8 @@ export function needsAddresses(mode: HostOptions['services'], facts: NameFacts):
   // A container that is recreated or moved can leave its former endpoint behind for a while.
   const isPresent = (bearer: NameBearer): boolean =>
     !isEnding(bearer) && !isOneOff(bearer) && !isHostDown(bearer.host);
-  return bearers.filter(isPresent).length > 1;
+  const present = bearers.filter(isPresent);
+  return present.length > 1 || present.some((bearer) => bearer.expectsReplicas);
 }
 
 export function bearerOf(
@@ -43,7 +46,8 @@ export function bearerOf(
 ): NameBearer {
   const { host, unready, labels } = endpoint;
   const placed = { isSecondCopy: isSecondCopy(endpoint), ownership: ownershipOf(endpoint) };
-  return { host, unready, labels: serviceLabelsOf(labels), ...placed };
+  const replicated = expectsReplicas(endpoint) && { expectsReplicas: true };
+  return { host, unready, labels: serviceLabelsOf(labels), ...placed, ...replicated };
 }
 
 /** Whether the labels ask for an address or refuse one. Options of an alias need an address. */

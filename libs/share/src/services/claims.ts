@@ -37,7 +37,17 @@ export function claimOf(endpoint: Claimant): Claim | undefined {
 
 function hostsOf(labels: Readonly<Record<string, string>>): string | undefined {
   // Swarm places its own tasks.
-  if (swarmTaskLabel in labels || stackLabel in labels) return allHosts;
+  return swarmTaskLabel in labels || stackLabel in labels ? allHosts : labeledHostsOf(labels);
+}
+
+/** Whether its label names several hosts, or all. A selector does not tell how many it admits. */
+export function expectsReplicas({ labels = {} }: Pick<Claimant, 'labels'>): boolean {
+  const hosts = labeledHostsOf(labels) ?? '';
+  const names = hosts.includes('=') ? [] : hosts.split(/[\s,]+/).filter(Boolean);
+  return hosts === allHosts || names.length > 1;
+}
+
+function labeledHostsOf(labels: Readonly<Record<string, string>>): string | undefined {
   const isSpread = spreadLabel in labels && parseSwitch(labels[spreadLabel] ?? '');
   return labels[hostsOfServiceLabel]?.trim() || (isSpread ? allHosts : undefined);
 }

@@ -65,9 +65,14 @@ export class ServiceState<Of extends Facts = Facts> {
     this.id = serviceId(networkId, name);
   }
 
-  /** It has addresses or published ports. */
+  /** It has addresses, former addresses or published ports. */
   get isBalanced(): boolean {
-    return (this.record?.addresses?.length ?? 0) > 0 || (this.published?.ports.length ?? 0) > 0;
+    return this.#hasAnyAddress || (this.published?.ports.length ?? 0) > 0;
+  }
+
+  get #hasAnyAddress(): boolean {
+    const { addresses = [], formerAddresses = [] } = this.record ?? {};
+    return addresses.length + formerAddresses.length > 0;
   }
 
   get isEmpty(): boolean {
@@ -125,7 +130,7 @@ export class ServiceState<Of extends Facts = Facts> {
   /** Whether `--services auto` has given it addresses that no label or command has asked for. */
   #isAutomatic(endpoints: readonly Of['endpoint'][]): boolean {
     const { networkId, name, record, around } = this;
-    if (record?.addresses === undefined || record.options?.hasAddress !== undefined) return false;
+    if (!this.#hasAnyAddress || record?.options?.hasAddress !== undefined) return false;
     return around.network(networkId)?.services === 'auto' && hasNoAddressWish(endpoints, name);
   }
 
@@ -167,13 +172,14 @@ export class ServiceState<Of extends Facts = Facts> {
     // A host without the feature `ports` drops what a publishing host sends to its containers.
     const usable = backends.filter(
       ({ endpoint }) =>
-        addresses.length > 0 || this.around.host(endpoint.host)?.features?.includes('ports'),
+        this.#hasAnyAddress || this.around.host(endpoint.host)?.features?.includes('ports'),
     );
     const chosen = withinLimit(usable.filter(({ reason }) => reason !== 'second_copy'));
     const listed = chosen.map(({ endpoint, state }) =>
       sharedBackend(endpoint, state, this.published && this.around.selectorsOf(endpoint)),
     );
     const item: SharedService = { id, networkId, name, addresses, backends: listed };
+    if (this.record?.formerAddresses) item.formerAddresses = this.record.formerAddresses;
     if (Object.keys(options).length > 0) item.options = options;
     if (isRole) item.isRole = true;
     if (isAutomatic) item.isAutomatic = true;

@@ -66,11 +66,13 @@ export function lacksAddress(
   { networks, services = [] }: Share,
   networkId: string,
   endpoint: Pick<EndpointFact, 'service' | 'labels' | 'placement'> = {},
+  isWantedByDefault = false,
 ): boolean {
   const name = serviceNameOf(endpoint);
   const network = networks.find(({ id }) => id === networkId);
   if (name === undefined || network?.services !== 'vip') return false;
-  if (network.hasAutoServices && addressWishOf(endpoint.labels, name) !== true) return false;
+  const isWanted = addressWishOf(endpoint.labels, name) ?? isWantedByDefault;
+  if (network.hasAutoServices && !isWanted) return false;
   return !services.some((each) => each.networkId === networkId && each.name === name);
 }
 

@@ -2,7 +2,7 @@
 // gives it the share as inputs, and passes its effects on.
 
 import type { Share, ShareEndpoint } from '@skein/contracts';
-import { isOfRuntime, stampOf, type Stamp } from '@skein/share';
+import { expectsReplicas, isOfRuntime, stampOf, type Stamp } from '@skein/share';
 import {
   isAhead,
   isRunning,
@@ -182,7 +182,7 @@ export class OwnUses implements UseSource {
       const waits =
         stored.id === use.id && !stored.isKept && isRunning(use) && !link.isOverdue(key);
       const named = waits && { ...use.description, placement: placementOfUse(use, stored, share) };
-      if (named && lacksAddress(share, use.networkId, named)) return [];
+      if (named && lacksAddress(share, use.networkId, named, expectsReplicas(named))) return [];
       return newerUseOf(use, stored, committed);
     });
   }

@@ -160,7 +160,8 @@ function hairpin(netns: string, { id, addresses }: OverlayEndpoint): KernelObjec
 }
 
 function ofService({ netns, network }: InNetwork, service: OverlayService, self: string) {
-  const addresses = network.services === 'vip' ? service.addresses.map(canonical) : [];
+  const own = [...service.addresses, ...(service.formerAddresses ?? [])];
+  const addresses = network.services === 'vip' ? own.map(canonical) : [];
   const all = [...addresses, ...entriesOf(network, service, self).map(({ address }) => address)];
   const place = { netns, purpose, table };
   const row = { netns, purpose, device: bridgeName, mac: serviceMac };

@@ -44,7 +44,8 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   #discoveryOptions = '';
 
   constructor(private readonly options: RuntimeSyncOptions<Inspected>) {
-    this.reporter = new ContainerReporter(options);
+    const onDescribed = (container: Container): void => this.#releaseFormer(container);
+    this.reporter = new ContainerReporter({ ...options, onDescribed });
     this.starts = new FailedStarts(options);
     this.#comparisons = new Rounds(() => this.#tryCompare(), options);
     const release = (): Promise<void> =>
@@ -127,6 +128,14 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   /** To be called when a stopped container may have lost its place in a network. */
   releaseRemoved(): void {
     void this.#removals.run();
+  }
+
+  /** If it has got new addresses, the former ones lead to it only after their release. */
+  #releaseFormer({ id, name }: Container): void {
+    const hasFormer = this.options.endpoints.stopped.some(
+      ({ container }) => container?.id === id || container?.name === name,
+    );
+    if (hasFormer) this.#removals.wake();
   }
 
   #compareIfDue(): void {

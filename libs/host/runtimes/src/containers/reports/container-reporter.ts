@@ -22,6 +22,8 @@ export interface ContainerReporterOptions<Inspected extends Container> extends N
   readonly describe: ClusterSide['describe'];
   readonly sandboxes: Sandboxes;
   readonly errors: TaskErrors;
+  /** Is called when the registry has the names of a container that runs. */
+  readonly onDescribed?: (container: Container) => void;
 }
 
 /** What the reporter remembers of an endpoint. */
@@ -216,6 +218,7 @@ export class ContainerReporter<Inspected extends Container = Container> {
       const described = this.#describe(container, attachment);
       await this.#unlessDetached(attachment.endpoint.id, described);
     }
+    this.options.onDescribed?.(container);
     await this.#noteProblems(container, attachments);
   }
 
