@@ -34,6 +34,24 @@ export const nameCases: readonly Case[] = [
     },
   },
   {
+    title: 'a container that is also on a bridge gets the names of both, and its own first',
+    notFor: {
+      docker: 'Docker has one name server, and the comparison with a bridge tests it.',
+      rootless: "The host does not reach the name server of a user's bridge.",
+    },
+    run: async (scene) => {
+      await scene.cli('network create --ignore --ipv6 near');
+      await scene.serve('store-far', '--network-alias store');
+      await scene.serve('store-near', '--network-alias store', 'near');
+      await scene.serve('portal');
+      // Chance picks the order of the name servers at each start.
+      const visits = `sh -c 'wget -qO- store; wget -qO- portal'`;
+      const run = `run --rm --network near --network ${scene.open} busybox ${visits}`;
+      for (let start = 0; start < 6; start += 1)
+        expect(await scene.cli(run)).toBe('store-near\nportal');
+    },
+  },
+  {
     title: 'a renamed container has only its new name',
     run: async (scene) => {
       await scene.serve('draft');

@@ -19,7 +19,14 @@ export {
   resolverRoute,
 } from './resolver-address';
 export { resolverSocket, type ResolverStatus } from './resolver-status';
-export { isPublicQuestion, lookUp, searchDomain, type View, type ViewAnswer } from './view';
+export {
+  isOwnName,
+  isPublicQuestion,
+  lookUp,
+  searchDomain,
+  type View,
+  type ViewAnswer,
+} from './view';
 export type { Bridges, Unserved } from './view';
 export { ownedNamesOf, type NamedEndpoint } from './zone-index';
 export type { OwnedNames } from './stopped-names';

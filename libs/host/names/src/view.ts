@@ -147,6 +147,11 @@ function lookUpInZones(
   return { code: mayBeOurs ? 'nameUnknown' : 'refused' };
 }
 
+/** Whether a container of the client's own project has the name, running or not. */
+export function isOwnName(name: string, view: View): boolean {
+  return meaningOf(name, view).isOwn;
+}
+
 function askingIn(zone: Zone, { home, asker, localNames }: View): Asking {
   return { isOutside: home === null, asker, local: localNames?.get(zone) };
 }

@@ -66,6 +66,11 @@ export function load(value: Buffer): Buffer {
   return expression('immediate', be32(1, register), constant(2, value));
 }
 
+export function drop(): Buffer {
+  // Register 0 holds the verdict, and NF_DROP is 0 too.
+  return expression('immediate', be32(1, 0), nested(2, nested(2, be32(1, 0))));
+}
+
 export function compare(value: Buffer, operator: keyof typeof operators = '=='): Buffer {
   return expression('cmp', be32(1, register), be32(2, operators[operator]), constant(3, value));
 }

@@ -121,9 +121,12 @@ export function getRouteTo(address: string): Request {
   return { type: RTM.GETROUTE, buffers: [header, flags, ipAttribute(RTA.DST, address)], tolerates };
 }
 
-export function parseRouteTo(body: Buffer): Pick<FoundRoute, 'index' | 'table'> {
+export function parseRouteTo(
+  body: Buffer,
+): Pick<FoundRoute, 'index' | 'table'> & { hasGateway: boolean } {
   const found = new Attributes(body, rtmsgBytes);
-  return { index: found.number(RTA.OIF) ?? 0, table: found.number(RTA.TABLE) ?? 0 };
+  const hasGateway = found.bytes(RTA.GATEWAY) !== undefined;
+  return { index: found.number(RTA.OIF) ?? 0, table: found.number(RTA.TABLE) ?? 0, hasGateway };
 }
 
 /** Only unicast routes of the main table, and Skein's own. */

@@ -62,3 +62,8 @@ export async function hostBridges(): Promise<HostBridge[]> {
 export function outgoingLinkOf(sandbox: OpenNamespace, address: string): number | undefined {
   return sandbox.socket.get(getRouteTo(address), parseRouteTo)?.index;
 }
+
+/** Whether the sandbox reaches the address without a gateway. */
+export function isOnLink(sandbox: OpenNamespace, address: string): boolean {
+  return sandbox.socket.get(getRouteTo(address), parseRouteTo)?.hasGateway === false;
+}

@@ -23,6 +23,7 @@ export interface ContainerUpstreamOptions {
 export class ContainerUpstream implements Upstream {
   /** Null until Podman has told them. */
   servers: readonly string[] | null = null;
+  projectNames: readonly string[] = [];
   readonly #wait = new NamesWait(() => this.servers !== null, systemTime);
   readonly #forwarder = new Forwarder({
     servers: () => this.#otherServers(),
@@ -36,6 +37,11 @@ export class ContainerUpstream implements Upstream {
 
   constructor(private readonly options: ContainerUpstreamOptions) {
     this.#wait.expectNames();
+  }
+
+  async toldProjectNames(): Promise<readonly string[]> {
+    await this.#wait.untilNamed();
+    return this.projectNames;
   }
 
   async ask(question: Buffer, via: Via): Promise<Buffer | null> {

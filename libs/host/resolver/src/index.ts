@@ -14,5 +14,5 @@ export { NameFeed } from './name-feed';
 export { NameserversFile } from './nameservers-file';
 export { engineResolver } from './query-redirect';
 export { resolverPort } from './resolver';
-export type { Sandbox } from './resolver-protocol';
+export type { PodmanBridge, Sandbox } from './resolver-protocol';
 export type { RefusedLookup } from './resolver-protocol';

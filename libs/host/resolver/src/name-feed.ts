@@ -22,7 +22,8 @@ import { atMost } from '@skein/basics';
 import { systemTime } from '@skein/machine';
 import { isEnding, splitServiceId, type LookupRule } from '@skein/share';
 import { ResolverLink } from './resolver-link';
-import type { NamedRecord, ResolverChange, Sandbox } from './resolver-protocol';
+import type { NamedRecord, PodmanBridge, PodmanSettings } from './resolver-protocol';
+import type { ResolverChange, Sandbox } from './resolver-protocol';
 import { SentList } from './sent-list';
 
 /** How long the agent's start, or a call of Docker, waits for the process. Both go on without it. */
@@ -62,7 +63,8 @@ export class NameFeed implements Names {
   /** The sandboxes of cluster tests that are served like Docker's, by key. */
   readonly #standIns = new Map<string, Sandbox>();
   /** The name servers of Podman's containers, by their namespaces. */
-  readonly #servers = new Map<string, readonly string[]>();
+  readonly #servers = new Map<string, PodmanSettings>();
+  #bridges: readonly PodmanBridge[] = [];
   #live: ReadonlySet<string> = new Set();
   #isAnnounced = false;
 
@@ -253,17 +255,26 @@ export class NameFeed implements Names {
   }
 
   /** Sets the servers that answer a container's queries for outside names. None: the host's. */
-  useServers(netns: string, servers: readonly string[]): void {
-    if (this.#servers.get(netns)?.join() === servers.join()) return;
-    for (const known of this.#servers.keys()) if (!existsSync(known)) this.#servers.delete(known);
-    this.#servers.set(netns, servers);
-    this.#link.send({ kind: 'servers', netns, servers });
+  useServers(netns: string, servers: readonly string[], projectNames?: readonly string[]): void {
+    const known = this.#servers.get(netns);
+    const settings = { servers, projectNames: projectNames ?? known?.projectNames };
+    if (JSON.stringify(known) === JSON.stringify(settings)) return;
+    for (const path of this.#servers.keys()) if (!existsSync(path)) this.#servers.delete(path);
+    this.#servers.set(netns, settings);
+    this.#link.send({ kind: 'servers', netns, ...settings });
+  }
+
+  useBridges(bridges: readonly PodmanBridge[]): void {
+    if (JSON.stringify(bridges) === JSON.stringify(this.#bridges)) return;
+    this.#bridges = bridges;
+    this.#link.send({ kind: 'bridges', bridges });
   }
 
   /** Names come before sockets, so that a new process never answers without them. */
   #state(): ResolverChange[] {
     const changes: ResolverChange[] = [];
-    for (const [netns, servers] of this.#servers) changes.push({ kind: 'servers', netns, servers });
+    if (this.#bridges.length > 0) changes.push({ kind: 'bridges', bridges: this.#bridges });
+    for (const [netns, own] of this.#servers) changes.push({ kind: 'servers', netns, ...own });
     if (this.#isAnnounced) changes.push({ kind: 'keepNetworks', kept: [...this.#entries.keys()] });
     for (const entry of this.#entries.values()) {
       const { netns, network, isOpen, patterns, lookupRules: rules, stopped } = entry;

@@ -26,11 +26,13 @@ import { FormerNames } from './former-names';
 import { Forwarder } from './forwarder';
 import { LookupGuard, type Attachment as Guarded } from './lookup-guard';
 import { NameserversFile } from './nameservers-file';
+import { PodmanBridges } from './podman-bridges';
 import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type {
   FoundAddress,
   ListChange,
   NamedRecord,
+  PodmanSettings,
   RefusedLookup,
   ResolverChange,
   ResolverQuestions,
@@ -93,6 +95,7 @@ export class NameService implements ResolverQuestions {
   readonly #formerNames = new FormerNames();
   readonly #domains: HostDomains;
   readonly #guard: LookupGuard;
+  readonly #bridges: PodmanBridges;
   /** The host's own name servers. */
   readonly #servers: NameserversFile;
   readonly #upstream: Upstream;
@@ -107,6 +110,7 @@ export class NameService implements ResolverQuestions {
       networks: () => this.#entries.values(),
     });
     this.#guard = new LookupGuard(this.#domains);
+    this.#bridges = new PodmanBridges(options);
     this.#servers = new NameserversFile(options.settings.resolvConf);
     this.#upstream = new Forwarder(this.#servers);
     this.#beyondResolved = new Forwarder(new NameserversFile(resolvedServers));
@@ -179,7 +183,8 @@ export class NameService implements ResolverQuestions {
   apply(change: ResolverChange): void {
     if (change.kind === 'network') this.#putNetwork(change);
     else if (change.kind === 'sandbox') this.#putSandbox(change.sandbox, change.isJoining);
-    else if (change.kind === 'servers') this.#putServers(change.netns, change.servers);
+    else if (change.kind === 'servers') this.#putServers(change.netns, change);
+    else if (change.kind === 'bridges') this.#bridges.all = change.bridges;
     else if (change.kind === 'keepNetworks') this.#keepNetworks(change.kept);
     else if (change.kind === 'keepSandboxes')
       keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
@@ -203,6 +208,7 @@ export class NameService implements ResolverQuestions {
     for (const entry of this.#entries.values()) this.#checkNetwork(entry);
     for (const { zone } of this.#entries.values()) zone.stopped.forgetOld(systemTime.monotonicMs());
     for (const sandbox of this.#sandboxes.values()) sandbox.check();
+    for (const netns of this.#containerUpstreams.keys()) this.#redirect(netns);
     this.#domains.check();
   }
 
@@ -314,10 +320,15 @@ export class NameService implements ResolverQuestions {
   #resolverAt(place: BindRequest, home?: Entry): Resolver {
     return new Resolver(this.options, place, (message, via, from) => {
       const view = home ? this.#viewOf(home, from) : this.#viewOfHost(from);
-      return this.#responder.respond(message, via, view, () => {
+      const upstream = (): Upstream => {
         if (isUplinkAddress(from)) return this.#beyondResolved;
         return home ? this.#upstreamOf(home, from) : this.#upstream;
-      });
+      };
+      const askSkein = (seen: View) => this.#responder.respond(message, via, seen, upstream);
+      const ofPodman = this.#containerUpstreams.get(view.asker ?? '');
+      if (ofPodman === undefined) return askSkein(view);
+      const projectNames = () => ofPodman.toldProjectNames();
+      return this.#bridges.respond({ message, via, view, projectNames, askSkein });
     });
   }
 
@@ -374,13 +385,23 @@ export class NameService implements ResolverQuestions {
     });
   }
 
-  #putServers(netns: string, servers: readonly string[] | null): void {
+  #putServers(netns: string, { servers, projectNames }: PodmanSettings): void {
     const upstreams = this.#containerUpstreams;
     for (const known of upstreams.keys()) if (!existsSync(known)) upstreams.delete(known);
     const upstream = upstreams.getOrInsertComputed(netns, () =>
       this.#ownUpstream(netns, (server) => placeOf(server, this.#attachmentsIn(netns))),
     );
     upstream.servers = servers ?? upstream.servers;
+    upstream.projectNames = projectNames ?? upstream.projectNames;
+    this.#redirect(netns);
+  }
+
+  #redirect(netns: string): void {
+    const hasIpv4 = ({ endpoint }: Attachment): boolean =>
+      endpoint?.user === undefined &&
+      endpoint?.addresses.some((own) => !own.includes(':')) === true;
+    const canAskSkein = this.#bridges.all.length > 0 && this.#attachmentsIn(netns).some(hasIpv4);
+    this.#bridges.redirect(netns, canAskSkein);
   }
 
   #ownUpstream(netns: string, placeOf: (server: string) => ServerPlace): ContainerUpstream {

@@ -46,6 +46,7 @@ const refused = 'the kernel refuses the nftables rules';
 const protocolField = [1, 9] as const;
 const source = { address: [1, 12], port: [2, 0] } as const;
 const destination = { address: [1, 16], port: [2, 2] } as const;
+const ipv6Destination = [1, 24] as const;
 type Side = typeof source | typeof destination;
 const protocols = [
   { number: 6, checksumOffset: 16 },
@@ -94,6 +95,54 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
   } catch (thrown) {
     socket.close();
     throw thrown;
+  }
+}
+
+/**
+ * Replaces these rules in a Podman container. They need no process, so they have no owner.
+ *
+ *   ip daddr SERVER th dport 53          dnat to 169.254.83.107
+ *   ip daddr 169.254.83.107 th dport 53  masquerade
+ *   ip6 daddr SERVER th dport 53         drop, so that a client goes on to the next server at once
+ */
+export function redirectToSkein(
+  libc: Libc,
+  netns: string,
+  ipv4Servers: readonly string[],
+  ipv6Servers: readonly string[],
+): void {
+  const toPort = (server: string): Buffer[][] =>
+    protocols.map(({ number }) => matchPort(destination, server, number, resolverPort));
+  const translate = [
+    nft.load(nft.bytesOfAddress(resolverAddress)),
+    nft.expression('nat', be32(1, NFT_NAT_DNAT), be32(2, AF.INET), be32(3, nft.register)),
+  ];
+  const toSkein = ipv4Servers.flatMap(toPort).map((match) => [...match, ...translate]);
+  const fromOwn = toPort(resolverAddress).map((match) => [...match, nft.expression('masq')]);
+  const dropped = ipv6Servers.map((server) => [
+    ...nft.matchField(ipv6Destination, nft.bytesOfAddress(server)),
+    ...nft.matchField(destination.port, portOf(resolverPort)),
+    nft.drop(),
+  ]);
+  const nat = { type: 'nat', priority: beforeDocker } as const;
+  const natChains: nft.NftChain[] = [
+    { ...nat, name: 'output', hook: 'output', rules: toSkein },
+    { ...nat, name: 'postrouting', hook: 'postrouting', rules: fromOwn },
+  ];
+  const ipv6Table = { ...sharedTable, family: AF.INET6 };
+  const requests = [
+    ...nft.tableRemoval(sharedTable),
+    ...nft.tableRemoval(ipv6Table),
+    ...(toSkein.length > 0 ? nft.tableRequests(sharedTable, natChains) : []),
+    ...(dropped.length > 0 ? nft.tableRequests(ipv6Table, [{ ...zoning, rules: dropped }]) : []),
+  ];
+  const socket = inNamespace(libc, netns, () => new NetlinkSocket(libc, NETLINK.NETFILTER));
+  try {
+    const refusal = nftCommit(socket, requests);
+    if (refusal !== undefined) throw new Error(`${refused}: ${refusal.message}`);
+  } finally {
+    // Closing waits for the kernel, so another thread does it.
+    close(socket.descriptor, () => undefined);
   }
 }
 

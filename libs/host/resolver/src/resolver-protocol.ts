@@ -42,6 +42,21 @@ export interface Sandbox {
   };
 }
 
+export interface PodmanSettings {
+  /** Those of its option `--dns`. Null: the settings follow. */
+  readonly servers: readonly string[] | null;
+  /** The names that its own project has on its bridges. */
+  readonly projectNames?: readonly string[] | undefined;
+}
+
+/** A network of root's Podman that has a name server of its own. */
+export interface PodmanBridge {
+  readonly name: string;
+  readonly subnets: readonly string[];
+  readonly servers: readonly string[];
+  readonly isInternal: boolean;
+}
+
 /** Items replace those with their id or name. `removed`: ids or names, or all others. */
 export interface ListChange<Item> {
   readonly put: readonly Item[];
@@ -69,8 +84,9 @@ export type ResolverChange =
   | (NetworkChange & { readonly netns: string })
   /** `isJoining`: the engine is about to create the namespace, if it does not exist yet. */
   | { readonly kind: 'sandbox'; readonly sandbox: Sandbox; readonly isJoining: boolean }
-  /** The servers of `podman run --dns` for the container with this namespace. Null: they follow. */
-  | { readonly kind: 'servers'; readonly netns: string; readonly servers: readonly string[] | null }
+  /** For the Podman container with this namespace. */
+  | ({ readonly kind: 'servers'; readonly netns: string } & PodmanSettings)
+  | { readonly kind: 'bridges'; readonly bridges: readonly PodmanBridge[] }
   /** Removes all others. Networks are named by their namespace, sandboxes by their key. */
   | { readonly kind: 'keepNetworks' | 'keepSandboxes'; readonly kept: readonly string[] };
 

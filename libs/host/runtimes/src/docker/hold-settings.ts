@@ -4,6 +4,7 @@
 import { cidrAround, cidrText, parseAddress } from '@skein/ip';
 import type { MappedPort } from '@skein/kernel';
 import type { ListedContainer } from '../containers/container';
+import { namesOnBridges } from '../containers/reports/project-containers';
 import type { PublishedPort } from '../containers/published-ports';
 import { holdOf, isInternal, type DockerContainer } from './docker-container';
 import type { Inspection } from './engine-api';
@@ -42,18 +43,6 @@ export function holdsWithSettings(
     };
     return JSON.stringify(next) === JSON.stringify(hold) ? [] : next;
   });
-}
-
-/** Returns the names that a project has on these networks, each with one of them. */
-function namesOnBridges(
-  siblings: readonly ListedContainer[],
-  bridges: readonly string[],
-): Record<string, string> {
-  const entries = siblings.flatMap(({ names: { name, service = name }, attachments }) => {
-    const bridge = bridges.find((other) => attachments.some(({ network }) => network === other));
-    return bridge === undefined || service === undefined ? [] : [[service, bridge] as const];
-  });
-  return Object.fromEntries(entries.sort());
 }
 
 function mappedPortOf(mapping: PublishedPort): MappedPort | [] {

@@ -10,6 +10,8 @@ import type { PodmanEndpoints } from './podman-endpoints';
 export interface ContainerReaderOptions {
   readonly api: PodmanApi;
   readonly endpoints: PodmanEndpoints;
+  /** Returns the networks whose name servers are no rivals, since Skein's resolver asks them. */
+  readonly bridges: () => readonly string[];
   readonly confinement: Confinement;
   /** A longer list is refused. */
   readonly maxContainers: number;
@@ -103,7 +105,8 @@ export class ContainerReader {
     const pod = inspection.IsInfra ? await this.#podOf(inspection) : undefined;
     const networks = networksOf(inspection).map(([name]) => name);
     const withNameServer: string[] = [];
-    for (const name of networks.length < 2 ? [] : networks)
+    const asked = networks.length < 2 ? networks : this.options.bridges();
+    for (const name of networks.filter((network) => !asked.includes(network)))
       if (await this.options.api.hasNameServer(name)) withNameServer.push(name);
     return containerOf(inspection, { ...this.#observed(inspection.Id), pod, withNameServer });
   }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { cniConfigurationOf, tryOr } from '@skein/basics';
 import { podmanSetupName, podmanSetupSchema, type PodmanSetup } from '@skein/contracts';
 import { ensureFolder, readOwnFile, replaceFile } from '@skein/machine';
+import type { PodmanBridge } from '@skein/resolver';
 import * as z from 'zod';
 import { keptLabel, type RuntimeNetwork } from '../containers/networks/network-plan';
 import { skeinNetworkOf } from './netavark-call';
@@ -18,6 +19,9 @@ const fileSchema = z.object({
   driver: z.string().optional(),
   options: labelsSchema,
   labels: labelsSchema,
+  dns_enabled: z.boolean().optional(),
+  internal: z.boolean().optional(),
+  subnets: z.array(z.object({ subnet: z.string(), gateway: z.string().optional() })).nullish(),
   plugins: z.array(z.object({ type: z.string(), network: z.unknown().optional() })).optional(),
   args: z.object({ podman_labels: labelsSchema }).nullish(),
 });
@@ -62,9 +66,19 @@ export class PodmanFolder {
   }
 
   list(): RuntimeNetwork[] {
-    const files = this.exists ? readdirSync(this.setup.folder) : [];
-    const found = files.filter(isNetworkFile);
-    return [defaultNetwork, ...found.flatMap((file) => this.#read(file) ?? [])];
+    return [defaultNetwork, ...this.#files().flatMap((file) => this.#read(file) ?? [])];
+  }
+
+  /** Returns the networks of netavark that have a name server. It listens at their gateways. */
+  bridges(): PodmanBridge[] {
+    return this.#files().flatMap((file) => {
+      const content = this.#parse(file);
+      if (content?.dns_enabled !== true || content.driver !== 'bridge') return [];
+      const given = content.subnets ?? [];
+      const subnets = given.map(({ subnet }) => subnet);
+      const servers = given.flatMap(({ gateway }) => gateway ?? []);
+      return { name: content.name, subnets, servers, isInternal: content.internal === true };
+    });
   }
 
   /** Whether Podman's file for a network of this name exists, but cannot be read. */
@@ -110,10 +124,19 @@ export class PodmanFolder {
     };
   }
 
+  #files(): string[] {
+    return this.exists ? readdirSync(this.setup.folder).filter(isNetworkFile) : [];
+  }
+
   /** Undefined if it is no network, or was removed just now. */
+  #parse(file: string): z.output<typeof fileSchema> | undefined {
+    const path = join(this.setup.folder, file);
+    return tryOr(() => fileSchema.parse(JSON.parse(readOwnFile(path))), undefined);
+  }
+
   #read(file: string): RuntimeNetwork | undefined {
     const path = join(this.setup.folder, file);
-    const content = tryOr(() => fileSchema.parse(JSON.parse(readOwnFile(path))), undefined);
+    const content = this.#parse(file);
     if (content === undefined) return undefined;
     const { name, driver, plugins, labels = content.args?.podman_labels } = content;
     const plugin = plugins?.find(({ type }) => type === 'skein');

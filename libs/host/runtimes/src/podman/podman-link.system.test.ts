@@ -37,7 +37,11 @@ function startAgent(): void {
     hostId: 'h1',
     socket: join(stateDir, 'podman.sock'),
     endpoints: host.endpoints,
-    names: { expectServers: async () => undefined, useServers: () => undefined },
+    names: {
+      expectServers: async () => undefined,
+      useServers: () => undefined,
+      useBridges: () => undefined,
+    },
     stateDir,
     time,
     logger: silentLogger,

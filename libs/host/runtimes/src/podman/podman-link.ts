@@ -15,14 +15,15 @@ import type { DownContainer } from '../containers/starts/start-plan';
 import { TaskErrors } from '../containers/task-errors';
 import type { Needs } from '../needs';
 import { PodmanApi, type AnswerLimits } from './podman-api';
-import { unconfined, type Confinement, type PodmanContainer } from './podman-container';
+import { networksOf, unconfined, type Confinement, type PodmanContainer } from './podman-container';
+import { PodmanFolder, readPodmanSetup, usualSetup } from './podman-folder';
 import { plainId, PodmanRuntime, type PodmanUser } from './podman-runtime';
 import { podmanId, StartErrors } from './start-errors';
 
 export interface PodmanLinkOptions extends Needs<'hostId' | 'endpoints' | 'time' | 'logger'> {
   readonly socket: string;
   readonly stateDir: string;
-  readonly names: Pick<NameFeed, 'expectServers' | 'useServers'>;
+  readonly names: Pick<NameFeed, 'expectServers' | 'useServers' | 'useBridges'>;
   /** Absent: it is root's Podman. */
   readonly rootless?: {
     readonly user: PodmanUser;
@@ -50,6 +51,7 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
       hostId,
       endpoints,
       names,
+      bridges: () => this.#tellBridges(),
       confinement,
       user,
       time,
@@ -127,6 +129,7 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
     this.#startErrors.forget(plainId(containerId));
     this.#sync.attached(containerId);
     if (runtime !== 'podman') return;
+    this.#tellBridges();
     await this.options.names.expectServers(netns);
     void this.#findNameServers(containerId, netns);
   }
@@ -135,6 +138,15 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
     if (!this.#mayHave(containerId)) return;
     this.#startErrors.note(plainId(containerId), error);
     this.#sync.refused();
+  }
+
+  /** Returns the names of the bridges whose name servers Skein asks. Those of a user it cannot. */
+  #tellBridges(): string[] {
+    const { rootless, stateDir, names } = this.options;
+    if (rootless !== undefined) return [];
+    const bridges = new PodmanFolder(readPodmanSetup(stateDir) ?? usualSetup).bridges();
+    names.useBridges(bridges);
+    return bridges.map(({ name }) => name);
   }
 
   #mayHave(containerId: string): boolean {
@@ -148,6 +160,9 @@ export class PodmanLink implements Part, AskableRuntime, BusyRuntime, RuntimeAns
       // The reporter asks again, unless the container has already been removed.
       logger.debug({ fault: String(thrown) }, 'failed to find the name servers of a container');
     });
+    // The reporter also tells the names of its project, which a container on a bridge waits for.
+    if (inspection && networksOf(inspection).length > 1)
+      await this.#sync.reporter.report(containerId).catch(() => undefined);
     names.useServers(netns, inspection?.HostConfig.Dns ?? []);
   }
 }

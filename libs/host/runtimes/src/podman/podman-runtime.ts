@@ -6,6 +6,7 @@ import type { NameFeed } from '@skein/resolver';
 import { projectNameOf } from '@skein/share';
 import { skeinAttachments } from '../containers/container';
 import type { Container, ListedContainer } from '../containers/container';
+import { namesOnBridges } from '../containers/reports/project-containers';
 import type { ContainerEvent, KeptUse, Runtime } from '../containers/runtime';
 import type { Needs } from '../needs';
 import { ContainerReader } from './container-reader';
@@ -19,6 +20,8 @@ export interface PodmanRuntimeOptions extends Needs<'hostId' | 'time' | 'logger'
   readonly api: PodmanApi;
   readonly endpoints: Pick<HostEndpoints, 'side' | 'stopped'>;
   readonly names: Pick<NameFeed, 'useServers'>;
+  /** Returns the names of the networks whose name servers Skein's resolver asks. */
+  readonly bridges: () => readonly string[];
   readonly startErrors: StartErrors;
   readonly confinement: Confinement;
   /** Absent: it is root's Podman. */
@@ -60,10 +63,10 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   #listener: ((event: ContainerEvent) => void) | undefined;
 
   constructor(private readonly options: PodmanRuntimeOptions) {
-    const { hostId, api, endpoints, confinement, user, time } = options;
+    const { hostId, api, endpoints, bridges, confinement, user, time } = options;
     this.#endpoints = new PodmanEndpoints(hostId, user?.uid, endpoints.side);
     const maxContainers = user?.maxContainers ?? Infinity;
-    const ofReader = { api, endpoints: this.#endpoints, confinement, maxContainers };
+    const ofReader = { api, endpoints: this.#endpoints, bridges, confinement, maxContainers };
     this.#reader = new ContainerReader(ofReader);
     this.#silentChanges = new SilentChanges({
       isReplica: (endpointId) => this.#endpoints.isReplica(endpointId),
@@ -145,10 +148,15 @@ export class PodmanRuntime implements Runtime<PodmanContainer> {
   }
 
   /** With netavark, Podman leaves `--dns` to the network's own name server, and tells no plugin. */
-  passSettings(container: PodmanContainer): void {
-    for (const { endpoint } of skeinAttachments(container))
-      if (endpoint.calledNetns)
-        this.options.names.useServers(endpoint.calledNetns, container.nameServers);
+  passSettings(container: PodmanContainer, siblings: readonly ListedContainer[]): void {
+    const { names, bridges } = this.options;
+    const others = container.attachments.flatMap(({ network, endpoint }) =>
+      endpoint ? [] : network,
+    );
+    const own = others.length > 0 ? bridges().filter((bridge) => others.includes(bridge)) : [];
+    const projectNames = Object.keys(namesOnBridges(siblings, own));
+    for (const { calledNetns } of skeinAttachments(container).map(({ endpoint }) => endpoint))
+      if (calledNetns) names.useServers(calledNetns, container.nameServers, projectNames);
   }
 
   async failedStarts(): Promise<Container[]> {

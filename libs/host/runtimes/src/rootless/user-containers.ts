@@ -68,6 +68,7 @@ export class UserContainers implements Caller {
     const podman = (this.podman = new PodmanLink({
       socket: join(root, podmanSocketOf(uid)),
       names: {
+        useBridges: () => undefined,
         expectServers: (netns) => names.expectServers(netns),
         useServers: (netns, servers) => this.#useServers(netns, servers),
       },

@@ -23,3 +23,15 @@ export class ProjectContainers {
     return all.filter((container) => container.project === project);
   }
 }
+
+/** Returns the names that a project has on these networks, each with one of them. */
+export function namesOnBridges(
+  siblings: readonly ListedContainer[],
+  bridges: readonly string[],
+): Record<string, string> {
+  const entries = siblings.flatMap(({ names: { name, service = name }, attachments }) => {
+    const bridge = bridges.find((other) => attachments.some(({ network }) => network === other));
+    return bridge === undefined || service === undefined ? [] : [[service, bridge] as const];
+  });
+  return Object.fromEntries(entries.sort());
+}
