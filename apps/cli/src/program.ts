@@ -7,6 +7,7 @@ import { registerAuthorityCommands } from './authority/commands';
 import { registerClusterCommands } from './cluster/commands';
 import { registerCniCommands } from './cni/commands';
 import { registerCompletionCommands } from './completion/commands';
+import { registerComposeCommands } from './compose/commands';
 import { registerConfigurationCommands } from './configuration/commands';
 import { registerContextCommands } from './context/commands';
 import { registerDemoCommands } from './demo/commands';
@@ -41,6 +42,7 @@ import { registerTopCommands } from './top/commands';
 
 const groups = [
   registerInstallCommands,
+  registerComposeCommands,
   registerSetupCommands,
   registerStatusCommands,
   registerNetworkCommands,

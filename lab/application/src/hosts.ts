@@ -8,7 +8,7 @@ import { execute, succeeded, type Outcome } from './execute';
 
 /** The hosts of the application. Some steps add h4, and the clustered systems also h5. */
 export const hostIds = ['h1', 'h2', 'h3'] as const;
-export type HostId = (typeof hostIds)[number] | 'h4' | 'h5';
+export type HostId = `h${number}`;
 export const addressOf = (host: HostId): string => `192.0.2.${host.slice(1)}`;
 /** The hosts' router and name server. Their internet is the namespace with the bridge between them. */
 export const internetAddress = '192.0.2.254';

@@ -1,4 +1,4 @@
-// This clone as the laptop of booted hosts. Its ssh can kill `skein install` in a chosen step.
+// This clone as the laptop of booted hosts. Its ssh can kill a command of `skein` in a chosen step.
 
 import { join } from 'node:path';
 import { addressOf, type HostId, type Hosts } from '@skein/application';
@@ -42,13 +42,18 @@ export class Laptop {
     await this.hosts.outside('kill -KILL "$1"', await this.read('pid'));
   }
 
+  /** Runs a script in its home folder. */
+  shell(script: string, ...values: string[]): Promise<string> {
+    return this.hosts.outside(`cd ${this.#folder}\n${script}`, ...values);
+  }
+
   read(file: string): Promise<string> {
     return this.hosts.outside('cat "$1"', join(this.#folder, file));
   }
 
   skein(
     args: string,
-    more: { killAt?: string; answers?: Record<string, string> } = {},
+    more: { killAt?: string; answers?: Record<string, string>; cwd?: string } = {},
   ): Promise<Typed> {
     const folder = this.#folder;
     const variables = {
@@ -60,7 +65,7 @@ export class Laptop {
     };
     const prefix = [
       'env',
-      `--chdir=${folder}`,
+      `--chdir=${join(folder, more.cwd ?? '')}`,
       ...Object.entries(variables).map((pair) => pair.join('=')),
     ];
     return atTerminal(this.hosts, prefix, `${join(home, 'skein')} ${args}`, more.answers);

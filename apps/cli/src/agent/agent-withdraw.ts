@@ -1,5 +1,6 @@
-// skein agent withdraw: takes containers of this host out of their services. systemd runs it before it stops Docker, and with `--host` as
-// the first step of a shutdown.
+// skein agent withdraw: takes containers of this host out of their services. systemd runs it before
+// it stops Docker, and with `--host` as the first step of a shutdown. `skein compose` runs it with
+// `--container` before it replaces a replica.
 
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
@@ -13,13 +14,20 @@ import { outputOf } from '../machine/programs';
 /** The stop of Docker or of the machine waits for this command. The agent needs up to 3 s for a host that does not answer. */
 const limitMs = 8_000;
 
-export async function withdraw(options: { folder?: string; host?: boolean }): Promise<void> {
-  const { folder = stateDir, host } = options;
+export interface WithdrawOptions {
+  readonly folder?: string;
+  readonly host?: boolean;
+  readonly container?: string;
+}
+
+export async function withdraw(options: WithdrawOptions): Promise<void> {
+  const { folder = stateDir, host, container } = options;
   // The unit also stops together with Skein, and the containers go on running then.
   if (host === true && !(await isShuttingDown())) return;
   // The edge check fails from here on, and the host serves until its callers have turned elsewhere.
   if (host === true) await sleep(Number(await ask(folder, 'announce')) || 0);
-  const answer = await ask(folder, host === true ? 'host' : 'engine');
+  const ofDocker = container === undefined ? 'engine' : `container ${container}`;
+  const answer = await ask(folder, host === true ? 'host' : ofDocker);
   if (answer !== 'done')
     throw new SkeinError('unavailable', `The agent has not withdrawn the containers: ${answer}`);
 }
@@ -32,8 +40,10 @@ function ask(folder: string, request: string): Promise<string> {
   });
   socket.write(`${request}\n`);
   return text(socket).catch((thrown: NodeJS.ErrnoException) =>
-    // If no agent runs, there is nothing to do.
-    ['ENOENT', 'ECONNREFUSED'].includes(thrown.code ?? '') ? 'done' : String(thrown),
+    // A stop of Docker or of the machine goes on without an agent, but a deploy must not.
+    ['ENOENT', 'ECONNREFUSED'].includes(thrown.code ?? '') && !request.startsWith('container')
+      ? 'done'
+      : String(thrown),
   );
 }
 

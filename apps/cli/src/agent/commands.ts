@@ -58,8 +58,9 @@ export function registerAgentCommands(program: SkeinCommand): void {
     .description("take Docker's containers on this host out of their services; systemd runs it")
     .option('--folder <path>', "the agent's folder")
     .option('--host', 'during a shutdown: all containers, and the published ports')
+    .option('--container <id>', 'only this container, which is about to be stopped')
     .examples('skein agent withdraw')
-    .action(async (given: { folder?: string; host?: boolean }) =>
+    .action(async (given: { folder?: string; host?: boolean; container?: string }) =>
       (await import('./agent-withdraw')).withdraw(given),
     );
 }

@@ -22,6 +22,8 @@ export interface Context extends ClusterLogin {
   readonly role?: string | undefined;
   /** The name of its token. Absent in contexts from release 0.6.0 and before. */
   readonly owner?: string | undefined;
+  /** By the id of a host: the destination at which `skein install` has logged in to it. */
+  readonly logins?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface Contexts {

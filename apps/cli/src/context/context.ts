@@ -50,8 +50,10 @@ export async function add(
     throw invalidField('name', "expected up to 63 letters, digits, '.', '_' and '-'");
   const login = { name, ...readLogin(file) };
   const { name: owner, role } = await new Api(addressOfContext(login)).get('/v1/tokens/self');
-  const context = { ...login, owner, role };
   const { current, contexts } = readContexts(process.env);
+  // A renewed context is for the same hosts.
+  const { logins } = contexts.find(({ ca }) => ca && ca.trim() === login.ca?.trim()) ?? {};
+  const context = { ...login, owner, role, logins };
   const others = contexts.filter((each) => each.name !== name);
   if (others.length < contexts.length && options.replace !== true)
     throw invalidField('name', `context '${name}' exists; add --replace, or choose another name`);

@@ -5,6 +5,7 @@ import { Help, type Command } from 'commander';
 
 export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Everyday commands:': [
+    'compose',
     'network',
     'service',
     'policy',

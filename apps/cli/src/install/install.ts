@@ -17,7 +17,7 @@ import { hostsOf, Installation } from './installation';
 import { ensureContext } from './own-context';
 import { describePackage, packageSource, versionOfPackages } from './packages';
 import { demandDifferentNames, existingManager, needsInit, planFor, planLines } from './plan';
-import { destinationOf, Ssh } from './ssh';
+import { destinationOf, Ssh } from '../client/ssh';
 import { pathsFrom, survey, type Machine, type Path } from './survey';
 
 export interface InstallOptions {
@@ -106,7 +106,8 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
 
   const installation = new Installation(plan, { steps, version, sshOf, packageFor });
   await installation.carryOut();
-  const context = await ensureContext(sshOf(plan.lead), steps);
+  const logins = Object.fromEntries(machines.map(({ name, destination }) => [name, destination]));
+  const context = await ensureContext(sshOf(plan.lead), logins, steps);
   const test = await installation.test();
   const recoveryKey = await installation.unshownRecoveryKey();
   out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () => [

@@ -10,12 +10,16 @@ import { readContexts, type ClusterLogin, type Context } from '../client/context
 import { contextUsage, writeContexts } from '../context/context';
 import type { Steps } from '../output/steps';
 import { descriptionOn } from './installation';
-import type { Ssh } from './ssh';
+import type { Ssh } from '../client/ssh';
 
 const answerLimitMs = 5_000;
 
-/** Returns its name. An existing one keeps its token, and learns the addresses of new managers. */
-export async function ensureContext(manager: Ssh, steps: Steps): Promise<string> {
+/** Returns its name. An existing one keeps its token, and learns new managers and logins. */
+export async function ensureContext(
+  manager: Ssh,
+  logins: Context['logins'],
+  steps: Steps,
+): Promise<string> {
   const { hostId, clusterId, managers, ports } = await descriptionOn(manager);
   const ca = await manager.run(`cat ${authorityPath}`);
   const { current, contexts } = readContexts(process.env);
@@ -28,6 +32,7 @@ export async function ensureContext(manager: Ssh, steps: Steps): Promise<string>
   const context: Context = {
     ...(known ?? (await newContext(manager, isTaken ? `${hostId}-${clusterId}` : hostId))),
     urls: [first!, ...more],
+    logins: { ...known?.logins, ...logins },
   };
   const { name } = context;
   writeContexts({ current: current ?? name, contexts: [...others, context] });

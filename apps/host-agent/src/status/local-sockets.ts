@@ -30,12 +30,13 @@ export function serveStatus(
 export interface Withdrawals {
   /** A shutdown begins. Returns the milliseconds that it must wait before it calls `host`. */
   announce(): number;
-  /** This and `engine` resolve when the other hosts have withdrawn the backends. */
+  /** This and the next two resolve when the other hosts have withdrawn the backends. */
   host(): Promise<void>;
   engine(): Promise<void>;
+  container(id: string): Promise<void>;
 }
 
-/** The caller sends a line with the name of a method of `Withdrawals`. */
+/** The caller sends a line with the name of a method of `Withdrawals`, and its argument. */
 export function serveWithdrawals(
   folder: string,
   withdrawals: Withdrawals,
@@ -44,9 +45,11 @@ export function serveWithdrawals(
   return serve(join(folder, withdrawSocketName), logger, (socket) =>
     createInterface(socket)
       .on('error', () => undefined)
-      .once('line', (what) => {
+      .once('line', (line) => {
+        const [what, id = ''] = line.split(' ');
         if (what === 'announce') return void socket.end(String(withdrawals.announce()));
-        void withdrawals[what === 'host' ? 'host' : 'engine']().then(
+        const method = what === 'host' || what === 'container' ? what : 'engine';
+        void withdrawals[method](id).then(
           () => socket.end('done'),
           (thrown: unknown) => socket.end(String(thrown)),
         );

@@ -30,6 +30,7 @@ export function statusPart(
     announce: () => edge.announceShutdown(),
     host: () => agent.withdrawHost(),
     engine: async () => docker?.withdraw(),
+    container: async (id: string) => docker?.withdrawContainer(id),
   };
   let closers: (() => void)[] = [];
   return {

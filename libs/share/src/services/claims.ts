@@ -47,7 +47,8 @@ export function expectsReplicas({ labels = {} }: Pick<Claimant, 'labels'>): bool
   return hosts === allHosts || names.length > 1;
 }
 
-function labeledHostsOf(labels: Readonly<Record<string, string>>): string | undefined {
+/** Returns the hosts that its labels admit. Undefined: they say nothing. */
+export function labeledHostsOf(labels: Readonly<Record<string, string>>): string | undefined {
   const isSpread = spreadLabel in labels && parseSwitch(labels[spreadLabel] ?? '');
   return labels[hostsOfServiceLabel]?.trim() || (isSpread ? allHosts : undefined);
 }

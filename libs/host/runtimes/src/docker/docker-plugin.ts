@@ -120,6 +120,13 @@ export class DockerPlugin implements Part, RuntimeAnswers {
     await this.options.endpoints.withdraw(({ engine }) => engine === 'docker');
   }
 
+  /** The container is about to be stopped. Resolves when no new connection goes to it. */
+  async withdrawContainer(containerId: string): Promise<void> {
+    if (this.#engine === undefined) throw new Error('The agent cannot ask Docker');
+    await this.#engine.expectStop(containerId);
+    await this.options.endpoints.withdraw(({ container }) => container?.id === containerId);
+  }
+
   async awaitNetwork(networkId: string, limit: TimeLimit): Promise<void> {
     await (await this.#demandCluster())?.networkSync.awaitNetwork(networkId, limit);
   }

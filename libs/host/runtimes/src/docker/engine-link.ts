@@ -260,11 +260,14 @@ export class EngineLink implements Part {
     const attached = this.#runtime
       .valuesOf(await this.promptApi.containers())
       .filter((container) => isAlive(container) && skeinAttachments(container).length > 0);
-    for (const { id } of attached) this.#runtime.expectStop(id);
-    const reportOne = ({ id }: ListedContainer): Promise<void> =>
-      this.#errors.attempt('names', () => this.sync.reporter.report(id));
-    await Promise.all(attached.map(reportOne));
+    await Promise.all(attached.map(({ id }) => this.expectStop(id)));
     return true;
+  }
+
+  /** Reports a container as stopping, although it has had no signal yet. */
+  expectStop(containerId: string): Promise<void> {
+    this.#runtime.expectStop(containerId);
+    return this.#errors.attempt('names', () => this.sync.reporter.report(containerId));
   }
 
   /** Handles the events about plugins and network objects, and returns the others. */

@@ -1,0 +1,199 @@
+// Runs scripts as root on another machine, through the system's ssh with the user's configuration.
+// Secrets travel on standard input, so no list of processes shows them.
+
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { Readable, type Writable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { Mutex, shellCommand, tryOr } from '@skein/basics';
+import { SkeinError, type ErrorBody } from '@skein/errors';
+import { stderr } from '@skein/machine';
+import { invalidField } from '../framework/invalid-field';
+import { canAsk } from '../framework/session';
+
+const settings = ['ConnectTimeout=15', 'ServerAliveInterval=15', 'Compression=yes'];
+/** The user's settings for these are meant for a login shell. */
+const overrides = ['RemoteCommand=none', 'ClearAllForwardings=yes'];
+/** A login shell may greet before this line. */
+const firstLine = 'skein-output';
+/** Without root's contexts, `skein` uses the cluster of its own machine. */
+const environment = `set -e; cd /
+  export PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin LC_ALL=C XDG_CONFIG_HOME=/nonexistent`;
+const sshFailed = 255;
+const maxErrorLines = 12;
+/** The terminal takes one question at a time. */
+const questions = new Mutex();
+
+/** A tag for scripts. Each value is one word, and a list gives one word for each of its items. */
+export function script(
+  parts: TemplateStringsArray,
+  ...values: readonly (string | readonly string[])[]
+): string {
+  const word = (given: string): string => `'${given.replaceAll("'", `'\\''`)}'`;
+  return String.raw(parts, ...values.map((value) => [value].flat().map(word).join(' ')));
+}
+
+/** A script that runs. */
+export interface Running {
+  readonly input: Writable;
+  readonly output: AsyncIterable<Buffer>;
+  readonly errors: Readable;
+  readonly exitCode: Promise<number>;
+}
+
+async function* afterGreeting(output: Readable): AsyncGenerator<Buffer> {
+  let greeting: Buffer | undefined = Buffer.alloc(0);
+  for await (const chunk of output as AsyncIterable<Buffer>) {
+    if (greeting === undefined) {
+      yield chunk;
+      continue;
+    }
+    greeting = Buffer.concat([greeting, chunk]);
+    const at: number = greeting.indexOf(`${firstLine}\n`);
+    if (at < 0) continue;
+    const own = greeting.subarray(at + firstLine.length + 1);
+    greeting = undefined;
+    yield own;
+  }
+}
+
+const exitCodeOf = async (ssh: ChildProcess): Promise<number> =>
+  ((await once(ssh, 'close'))[0] as number | null) ?? sshFailed;
+
+/** The login shell may be fish or tcsh, which quote these characters in other ways than sh does. */
+function inAnyShell(lines: string): string {
+  const octal = (sign: string): string => `\\0${sign.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  return `sh -c 'eval "$(printf %b "$1")"' sh '${lines.replaceAll(/[\\'!\n]/g, octal)}'`;
+}
+
+/** Returns the destination as ssh takes it, which has a port only in a URL. */
+export function destinationOf(typed: string): string {
+  if (!/^[^\s-]\S*$/.test(typed))
+    throw invalidField('hosts', `expected USER@HOST or a name that ssh knows, not '${typed}'`);
+  return /^([^:]+|[^:]*\[.*\]):\d+$/.test(typed) ? `ssh://${typed}` : typed;
+}
+
+export class Ssh {
+  readonly #args: readonly string[];
+  #sudo = '';
+  #passwordLine = '';
+  #hangUp = (): void => undefined;
+
+  /** `socket` is a path for the connection that all scripts share. */
+  constructor(
+    readonly destination: string,
+    socket: string,
+  ) {
+    const options = [...settings, ...overrides, 'ControlPersist=no', `ControlPath=${socket}`];
+    this.#args = options.flatMap((option) => ['-o', option]);
+  }
+
+  /**
+   * Logs in, and finds the way to root. Returns the address and port at which sshd has answered.
+   * Several may connect at once: one that needs an answer of the user waits for the terminal.
+   */
+  async connect(): Promise<{ address: string; port: string }> {
+    await this.#logIn(['BatchMode=yes']).catch(() => questions.pass(() => this.#logIn([])));
+    const login = await this.runAtOnce('echo $(id -u) $SSH_CONNECTION');
+    const [user, , , address = '', port = ''] = login.split(' ');
+    if (user !== '0') await this.#useSudo();
+    return { address, port };
+  }
+
+  close(): void {
+    this.#hangUp();
+  }
+
+  /** Like `runAtOnce`, but first waits for a script that an interrupted run has left. */
+  run(lines: string, input?: string | Readable): Promise<string> {
+    return this.runAtOnce(`exec 9</root; flock 9\n${lines}`, input);
+  }
+
+  /** Returns the output of a shell script. Throws if it fails. */
+  async runAtOnce(lines: string, input: string | Readable = ''): Promise<string> {
+    const running = this.start(lines);
+    const source = typeof input === 'string' ? Readable.from([input]) : input;
+    const unreadable = new Promise<never>((_, reject) => source.on('error', reject));
+    source.on('error', () => running.input.end()).pipe(running.input);
+    const ended = Promise.all([text(running.output), text(running.errors), running.exitCode]);
+    const [output, errors, code] = await Promise.race([ended, unreadable]);
+    if (code !== 0) throw this.failure(code, errors.trim() || output);
+    return output.trim();
+  }
+
+  start(lines: string): Running {
+    const whole = `echo ${firstLine}; ${environment}\n${lines}`;
+    const command = `env LC_ALL=C ${this.#sudo} ${inAnyShell(whole)}`;
+    const ssh = spawn('ssh', this.#words(['ControlMaster=no', 'RequestTTY=no'], command));
+    // A script that fails does not read all its input.
+    ssh.stdin.on('error', () => undefined).write(this.#passwordLine);
+    const exitCode = exitCodeOf(ssh);
+    return { input: ssh.stdin, output: afterGreeting(ssh.stdout), errors: ssh.stderr, exitCode };
+  }
+
+  /** Gives the user's terminal to a script, and returns its exit code. There sudo asks by itself. */
+  atTerminal(lines: string): Promise<number> {
+    const command = `${this.#sudo && 'sudo'} ${inAnyShell(`${environment}\n${lines}`)}`;
+    const options = ['ControlMaster=no', 'RequestTTY=force', 'LogLevel=error'];
+    return exitCodeOf(spawn('ssh', this.#words(options, command), { stdio: 'inherit' }));
+  }
+
+  async skein<Result>(words: readonly string[], input?: string): Promise<Result> {
+    return JSON.parse(await this.run(shellCommand`skein ${words} --json`, input)) as Result;
+  }
+
+  async #logIn(options: readonly string[]): Promise<void> {
+    // The connection ends with its input, so also when this process is killed.
+    const roles = ['ControlMaster=yes', 'RequestTTY=no', ...options];
+    const shared = spawn('ssh', this.#words(roles, 'echo connected; exec cat'));
+    this.#hangUp = () => shared.stdin.end();
+    const errors = text(shared.stderr);
+    const ended = once(shared, 'close').then(async () => this.failure(sshFailed, await errors));
+    const failure = await Promise.race([ended, once(shared.stdout, 'data').then(() => undefined)]);
+    if (failure !== undefined) throw failure;
+  }
+
+  async #useSudo(): Promise<void> {
+    // With -k, sudo asks each time or never. So a password cannot reach a script.
+    this.#sudo = 'sudo -k -n';
+    const refusal = await this.runAtOnce('true').then(() => undefined, SkeinError.from);
+    if (refusal === undefined) return;
+    if (!refusal.message.includes('password is required') || !canAsk()) {
+      const hint =
+        'Log in as root, or as a user who has sudo without `requiretty`. For a password, run this in a terminal.';
+      throw new SkeinError('forbidden', refusal.message, { hint });
+    }
+    const question = `Password for sudo on ${this.destination}: `;
+    this.#passwordLine = `${await questions.pass(() => stderr.askSecret(question))}\n`;
+    this.#sudo = "sudo -k -S -p ''";
+    await this.runAtOnce('true').catch((cause: unknown) => {
+      const message = `sudo on ${this.destination} has refused the password, or this user`;
+      const hint = 'Nothing was changed. Run the command again.';
+      throw new SkeinError('forbidden', message, { cause, hint });
+    });
+  }
+
+  #words(options: readonly string[], command: string): string[] {
+    const given = options.flatMap((option) => ['-o', option]);
+    return [...given, ...this.#args, '--', this.destination, command];
+  }
+
+  /** Returns the error for a script that has ended with this code. */
+  failure(code: number, errors: string): SkeinError {
+    const { destination } = this;
+    const ofSkein = tryOr(() => JSON.parse(errors.slice(errors.indexOf('{'))).error, undefined);
+    if (ofSkein !== undefined) {
+      const { code: own, message, facts } = ofSkein as ErrorBody;
+      return new SkeinError(own, `${destination}: ${message}`, { facts });
+    }
+    const reason = errors.trim().split(/\r?\n/).slice(-maxErrorLines).join('\n  ');
+    const [message, hint] =
+      code === sshFailed
+        ? [
+            `No connection to ${destination}`,
+            shellCommand`Check that \`ssh ${destination}\` works.`,
+          ]
+        : [`A command has failed on ${destination}`, 'Remove the cause, and run this again.'];
+    return new SkeinError('unavailable', `${message}: ${reason}`, { hint });
+  }
+}

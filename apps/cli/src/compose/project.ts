@@ -1,0 +1,130 @@
+// Opens a project for a command: logs in to its hosts, and lets one host's Compose read its files.
+
+import { basename } from 'node:path';
+import { listed } from '@skein/basics';
+import { SkeinError } from '@skein/errors';
+import { packTar } from 'modern-tar/fs';
+import { script } from '../client/ssh';
+import { inputFiles } from './copied-files';
+import { composeNeeded, withLogins, type Login, type Logins } from './logins';
+import { findService, parseModel, type Model } from './model';
+import { readProjectFolder, type ProjectFolder, type ProjectOptions } from './project-folder';
+import { refusal } from './refusal';
+
+/** What each command of `skein compose` gets. */
+export interface CommonOptions {
+  readonly project: ProjectOptions;
+  readonly host?: readonly string[];
+}
+
+export interface Project {
+  readonly folder: ProjectFolder;
+  /** Has the services of the profiles that are on, and the named ones. */
+  readonly model: Model;
+  /** The names of the services of all profiles. Undefined if Compose cannot tell them. */
+  readonly allServices: readonly string[] | undefined;
+  /** The options of Compose that choose the files and the profiles. */
+  readonly words: readonly string[];
+}
+
+/** The files are read in a temporary folder below this one, which only root can open. */
+export const runFolder = '/run/skein-compose';
+/** Folders above the project, so that a path such as `../shared` can be told from an absolute one. */
+const parents = 'a/b/c/d/e/f';
+const maxNamed = 20;
+
+export function withHosts<Result>(
+  options: CommonOptions,
+  work: (logins: Logins, folder: ProjectFolder) => Promise<Result>,
+): Promise<Result> {
+  const folder = readProjectFolder(options.project, process.cwd(), process.env);
+  const typed = [...(options.project.host ?? []), ...(options.host ?? [])];
+  return withLogins(typed, (logins) => work(logins, folder));
+}
+
+/** Returns the variables of this process as the text of an env file. */
+export function variablesText({ variables }: ProjectFolder): string {
+  const escaped = (value: string): string =>
+    value
+      .replaceAll(/["$\\]/g, '\\$&')
+      .replaceAll('\n', '\\n')
+      .replaceAll('\r', '\\r');
+  return Object.entries(variables)
+    .map(([name, value]) => `${name}="${escaped(value)}"\n`)
+    .join('');
+}
+
+export async function readProject(
+  { open }: Logins,
+  folder: ProjectFolder,
+  { projectName, profile = [] }: ProjectOptions,
+  named: readonly string[],
+): Promise<Project> {
+  const reader = open.find(({ hasCompose }) => hasCompose);
+  if (reader === undefined)
+    throw refusal(
+      `None of these hosts has ${composeNeeded}`,
+      'Install it on those that run the project.',
+    );
+  const wordsFor = (profiles: readonly string[]): string[] => [
+    ...folder.composeFiles.flatMap((file) => ['--file', file]),
+    ...folder.envFiles.flatMap((file) => ['--env-file', file]),
+    ...profiles.flatMap((name) => ['--profile', name]),
+  ];
+  const read = async (profiles: readonly string[]): Promise<Project> => {
+    const words = wordsFor(profiles);
+    const name = projectName === undefined ? [] : ['--project-name', projectName];
+    return { folder, words, ...(await readModel(reader, folder, [...name, ...words])) };
+  };
+  const project = await read(profile);
+  const lacking = named.filter((name) => findService(project.model, name) === undefined);
+  // As for Compose, naming a service turns its profile on.
+  const isOfProfile = lacking.some((name) => project.allServices?.includes(name));
+  return isOfProfile ? read(['*']) : project;
+}
+
+export function demandServices(known: readonly string[], named: readonly string[]): void {
+  const unknown = named.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  const message = `The project has no service '${unknown}'`;
+  const hint = `Its services are ${listed([...new Set(known)].sort(), maxNamed)}.`;
+  throw new SkeinError('service_not_found', message, { hint });
+}
+
+async function readModel(
+  { ssh, id }: Login,
+  folder: ProjectFolder,
+  words: readonly string[],
+): Promise<Pick<Project, 'model' | 'allServices'>> {
+  // Compose names a project after its folder.
+  const place = `${parents}/${basename(folder.root)}`;
+  const archive = packTar([
+    { type: 'content', target: 'variables', content: variablesText(folder) },
+    ...(await inputFiles(folder)).map(
+      ({ source, path }) => ({ type: 'file', source, target: `${place}/${path}` }) as const,
+    ),
+  ]);
+  const output = await ssh
+    .runAtOnce(
+      script`mkdir -p -m 700 ${runFolder}; own=$(mktemp -d ${runFolder}/read.XXXXXX)
+        trap 'rm -rf "$own"' EXIT; trap exit HUP PIPE; tar -xm -C "$own"; cd "$own"/${place}
+        compose() { docker compose ${words} --env-file "$own/variables" "$@"; }
+        compose --profile '*' config --services >"$own/all" 2>/dev/null & listing=$!
+        model=$(compose config --format json); wait $listing || : >"$own/all"
+        echo "$own"; echo all $(cat "$own/all"); printf %s "$model"`,
+      archive,
+    )
+    .catch((thrown: SkeinError) => {
+      const reason = thrown.message.replace(/^A command has failed on \S+ /, '');
+      if (reason === thrown.message) throw thrown;
+      const ownPaths = new RegExp(`${runFolder}/read\\.\\w+/${RegExp.escape(place)}/?`, 'g');
+      throw refusal(
+        `Compose on ${id} refuses the project: ${reason.replaceAll(ownPaths, '')}`,
+        'It reads the files of this machine, and no file that only a host has.',
+      );
+    });
+  const [own = '', all = '', ...lines] = output.split('\n');
+  const allServices = all.split(' ').slice(1);
+  const model = parseModel(lines.join('\n'), `${own}/${place}`);
+  return { model, allServices: allServices.length > 0 ? allServices : undefined };
+}

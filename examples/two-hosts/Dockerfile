@@ -1,0 +1,3 @@
+FROM python:3-alpine
+COPY app.py /
+CMD ["python3", "/app.py"]
