@@ -25,7 +25,6 @@ const script = join(home, 'lab/application/fresh-machine.sh');
 /** The hosts have no internet. Caddy certifies such a name itself. */
 const domain = 'shop.internal';
 const standIns: Readonly<Record<string, string>> = {
-  'sudo docker build -t shop ../shop': 'test -f ../shop/Dockerfile',
   'echo DOMAIN=shop.example.com >.env': `echo DOMAIN=${domain} >.env`,
   'curl -sS https://shop.example.com/': `curl -ksS https://${domain}/`,
 };
@@ -85,7 +84,10 @@ beforeAll(async () => {
     'tar -cf "$world/$1/root/srv/image.tar" -C "$2" . -C "$3" --transform "s,^caddy,usr/bin/&," caddy';
   for (const host of Object.values(ids)) await hosts.outside(pack, host, image, caddy);
   await hosts.on(ids.vps, "docker import -c 'ENV XDG_DATA_HOME=/data' /srv/image.tar caddy:2");
-  await hosts.on(ids.home, 'docker import /srv/image.tar shop');
+  await hosts.on(
+    ids.home,
+    'docker import /srv/image.tar redis:8; docker tag redis:8 python:3-alpine',
+  );
 }, prepareMs);
 
 afterAll(async () => {
@@ -119,7 +121,9 @@ it(
       );
     }
     expect(transcript.join()).not.toContain(sudoPassword);
-    expect((await type('laptop', './skein problem list')).said).not.toMatch(/warning|broken|error/);
+    expect((await type('laptop', '~/skein/skein problem list')).said).not.toMatch(
+      /warning|broken|error/,
+    );
   },
   prepareMs,
 );
@@ -133,7 +137,7 @@ it('doctor finds a project that has kept its bridge', async () => {
   const report = await hosts.on(
     ids.home,
     `mkdir /srv/old; cd /srv/old
-     echo 'services: { old: { image: shop, command: sleep infinity, stop_signal: KILL } }' >compose.yml
+     echo 'services: { old: { image: "redis:8", command: sleep infinity, stop_signal: KILL } }' >compose.yml
      docker compose up -d
      echo 'networks: { default: { driver: skein, ipam: { driver: skein } } }' >>compose.yml
      skein doctor || true`,

@@ -44,6 +44,8 @@ export async function bench(
       return (await import('./bench-footprint')).benchFootprintCommand(settings);
     case 'rest':
       return (await import('./bench-rest')).benchRestCommand(settings);
+    case 'compose':
+      return (await import('./bench-compose')).benchComposeCommand(settings);
     case 'store':
       return (await import('./bench')).benchStore(settings);
     case 'membership':

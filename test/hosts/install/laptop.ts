@@ -12,6 +12,14 @@ echo "$*" >>"$HOME/commands"; echo $PPID >"$HOME/pid"
 case "$*" in *"\${KILL_AT:-no step}"*) (sleep 0.5; kill -KILL $PPID) >/dev/null & esac
 /usr/bin/ssh -F "$HOME/config" "$@"; code=$?; wait; exit $code`;
 
+interface CallOptions {
+  readonly killAt?: string;
+  readonly answers?: Record<string, string>;
+  /** Relative to the home folder. */
+  readonly cwd?: string;
+  readonly env?: Record<string, string>;
+}
+
 export class Laptop {
   #folder = '';
 
@@ -51,10 +59,7 @@ export class Laptop {
     return this.hosts.outside('cat "$1"', join(this.#folder, file));
   }
 
-  skein(
-    args: string,
-    more: { killAt?: string; answers?: Record<string, string>; cwd?: string } = {},
-  ): Promise<Typed> {
+  skein(args: string, more: CallOptions = {}): Promise<Typed> {
     const folder = this.#folder;
     const variables = {
       HOME: folder,
@@ -62,6 +67,7 @@ export class Laptop {
       XDG_CONFIG_HOME: folder,
       PATH: `${folder}:${process.env['PATH']}`,
       KILL_AT: more.killAt ?? '',
+      ...more.env,
     };
     const prefix = [
       'env',

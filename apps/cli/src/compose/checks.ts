@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { compareVersions, listed } from '@skein/basics';
-import { bindsOf, builderOf, isWithin, type Bind } from './model';
+import { bindsOf, builderOf, configFilesOf, isWithin, secretFilesOf, type Bind } from './model';
 import type { ClusterHost } from './placement';
 import { networksToSwitch } from './plan';
 import { refusal } from './refusal';
@@ -68,6 +68,16 @@ function demandSameInputs({ project }: Situation, host: ProjectHost): void {
 function demandSources({ project, copied }: Situation, host: ProjectHost): void {
   const { model, folder } = project;
   for (const service of host.services) {
+    const files = [
+      ...secretFilesOf(model, { ...service, build: undefined }),
+      ...configFilesOf(model, service),
+    ];
+    const lacking = files.find((file) => !isRelativePath(model, file) && !host.sources.has(file));
+    if (lacking !== undefined)
+      throw refusal(
+        `${service.name} uses ${lacking}, which ${host.id} does not have`,
+        "An absolute path means a file of the host. To have one copied, put it into the project's folder.",
+      );
     const context = builderOf(model, service)?.build?.context;
     const ofBuild: Bind[] = context ? [{ source: context, isWritable: false }] : [];
     for (const { source, isWritable } of [...bindsOf(model, service), ...ofBuild]) {

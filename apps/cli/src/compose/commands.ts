@@ -60,7 +60,7 @@ export function registerComposeCommands(program: SkeinCommand): void {
     .runsLocally(() => import('./ps'), 'ps');
   command('logs [services...]', 'print the logs of all hosts')
     .option('-f, --follow', 'go on until Ctrl-C')
-    .option('-n, --tail <lines>', 'only the last lines of each container', count)
+    .option('-n, --tail <lines>', 'only the last lines of each container; default: all')
     .option('--since <time>', 'only lines after a time, or of a duration such as 10m')
     .option('-t, --timestamps', 'show the time of each line')
     .examples('skein compose logs -f web')

@@ -17,7 +17,6 @@ const inspectionSchema = z.object({
       .nullish(),
   }),
   Config: z.object({ Image: z.string(), Labels: z.record(z.string(), z.string()) }),
-  HostConfig: z.object({ RestartPolicy: z.object({ Name: z.string() }) }),
   Mounts: z.array(z.object({ Type: z.string(), Name: z.string().optional() })).nullish(),
   NetworkSettings: z.object({
     Networks: z.record(z.string(), z.object({ NetworkID: z.string() })).nullish(),
@@ -37,7 +36,6 @@ export interface Container {
   readonly exitCode: number;
   readonly startedAt: string;
   readonly restarts: number;
-  readonly hasRestartPolicy: boolean;
   /** Undefined if it has no health check. */
   readonly health: string | undefined;
   readonly lastCheckOutput: string | undefined;
@@ -68,7 +66,6 @@ export function parseContainer(host: string, text: string): Container {
     exitCode: state.ExitCode,
     startedAt: state.StartedAt,
     restarts: found.RestartCount,
-    hasRestartPolicy: !['', 'no'].includes(found.HostConfig.RestartPolicy.Name),
     health: state.Health?.Status,
     lastCheckOutput: state.Health?.Log?.at(-1)?.Output.trim(),
     image: config.Image,

@@ -111,8 +111,8 @@ export class Deployment {
         return;
       case 'replace':
         // One that does not run may need the others before it can become healthy.
-        if (step.container.state !== 'running') return this.#replace(service, step.container);
-        return this.#replacing.pass(() => this.#replace(service, step.container));
+        if (step.container.state !== 'running') return this.#replace(service, step);
+        return this.#replacing.pass(() => this.#replace(service, step));
       case 'remove':
         await stepsOn(step.container.host).remove(step.container, this.#isShared(step.container));
         await this.#lookAt(step.container.host);
@@ -120,13 +120,18 @@ export class Deployment {
     }
   }
 
-  async #replace(service: Service, old: Container): Promise<void> {
+  async #replace(service: Service, step: Step & { kind: 'replace' }): Promise<void> {
     this.#demandGoingOn();
     const { progress, stepsOn } = this.options;
-    const others = this.#replicasOf(service.name).filter(({ id }) => id !== old.id);
+    const { container: old, together } = step;
+    const all = [old, ...together];
+    const others = this.#replicasOf(service.name).filter(({ id }) =>
+      all.every((own) => own.id !== id),
+    );
     const isNew = ({ id }: Container): boolean => others.every((other) => other.id !== id);
     try {
-      await stepsOn(old.host).replace(service, old, this.#isShared(old));
+      const isShared = old.state === 'running' && others.some(isServing);
+      await stepsOn(old.host).replace(service, all, isShared);
       const isOneOfMany = others.length > 0;
       const outcome = isServing(old) || isOneOfMany ? 'runs' : 'either';
       const expectation = this.#expectationOf(
@@ -140,7 +145,7 @@ export class Deployment {
       this.#failure ??= { error };
       throw error;
     }
-    progress.done(`Replaced ${placeOf(old)}`);
+    progress.done(`Replaced ${[old, ...step.together].map(placeOf).join(', ')}`);
   }
 
   /** Returns a test for the containers that do not run now. */
@@ -202,7 +207,7 @@ export class Deployment {
     const indented = (text: string): string => text.replaceAll(/^/gm, '    ');
     const lines = [
       `${placeOf(container)} ${failure}, so the deploy has stopped`,
-      container.health === 'unhealthy' &&
+      failure === 'is unhealthy' &&
         `  Its health check says:\n${indented(container.lastCheckOutput || 'nothing')}`,
       log === '' ? '  Its log is empty.' : `  The end of its log:\n${indented(log)}`,
       others[0] && `  These still serve: ${others.map(placeOf).join(', ')}`,

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { ownerOnly, type CopiedFile } from './copied-files';
 import { builderOf, isWithin, secretFilesOf, type Model, type Service } from './model';
+import type { Project } from './project';
 import type { HostDetails, Notes } from './survey';
 
 export interface FileChanges {
@@ -83,4 +84,20 @@ export function buildHash(model: Model, { build }: Service, files: readonly Copi
     if (isUsed && !isComposeFile) hash.update(`${path}\0${own}\0${mode}\0`);
   }
   return hash.digest('hex');
+}
+
+/**
+ * Returns a hash of the service's configs and secrets that are no files, if it has any. Compose
+ * puts them into a new container, and does not notice when they change.
+ */
+export function contentHash({ model, folder }: Project, service: Service): string | undefined {
+  const sources = [
+    ...service.configs.map(({ source }) => model.configs[source]),
+    ...service.secrets.map(({ source }) => model.secrets[source]),
+  ];
+  const contents = sources.flatMap(({ content, environment = '' } = { name: '' }) => {
+    return content ?? folder.variables[environment] ?? folder.savedVariables[environment] ?? [];
+  });
+  if (contents.length === 0) return undefined;
+  return createHash('sha256').update(JSON.stringify(contents)).digest('hex');
 }

@@ -30,7 +30,8 @@ const hasClients = `FNR > 1 {
 /** Returns a script that defines the function `compose`, in the host's folder of the project. */
 export function composeIn(folder: string, project: Project, variablesFile: string): string {
   const hasVariables = Object.keys(project.folder.variables).length > 0;
-  const words = [...project.words, ...(hasVariables ? ['--env-file', variablesFile] : [])];
+  const ofVariables = hasVariables ? ['--env-file', variablesFile] : [];
+  const words = [...ofVariables, ...project.words, ...ofVariables];
   return script`cd ${folder}; export COMPOSE_IGNORE_ORPHANS=true
     compose() { docker compose --project-name ${project.model.name} ${words} "$@"; }`;
 }
@@ -45,9 +46,9 @@ export class HostSteps {
     private readonly project: Project,
     private readonly lock: ProjectLock,
   ) {
-    const { folder, notes, changes, outdated } = host;
+    const { folder, notes, changes, outdated, contents } = host;
     const files = host.services.length > 0 ? changes.notes : (notes?.files ?? {});
-    this.#notes = { folder, files, builds: notes?.builds ?? {}, outdated: [...outdated] };
+    this.#notes = { folder, files, builds: notes?.builds ?? {}, contents, outdated: [...outdated] };
   }
 
   /** Changes nothing until the whole archive has arrived. */
@@ -118,20 +119,22 @@ export class HostSteps {
     await this.#compose(this.#up(service, '--no-recreate'));
   }
 
-  /** `isShared`: other replicas serve, so this one first gives its clients to them. */
-  async replace(service: Service, { id }: Container, isShared: boolean): Promise<void> {
+  /** `isShared`: other replicas serve, so these first give their clients to them. */
+  async replace(service: Service, old: readonly Container[], isShared: boolean): Promise<void> {
+    const ids = old.map(({ id }) => id);
     // Compose can replace only all replicas of a host at once.
     const replacement =
-      replicasOf(service) === 1
+      replicasOf(service) === 1 || old.length > 1
         ? this.#up(service, '--force-recreate')
-        : `${script`docker stop ${id}; docker rm ${id}`}\n${this.#up(service, '--no-recreate')}`;
-    await this.#compose(`${isShared ? withdrawal(id) : ''}\n${replacement}`);
+        : `${script`docker stop ${ids}; docker rm ${ids}`}\n${this.#up(service, '--no-recreate')}`;
+    const running = old.filter(({ state }) => state === 'running').map(({ id }) => id);
+    await this.#compose(`${isShared ? withdrawal(running) : ''}\n${replacement}`);
   }
 
   /** Its volumes stay. */
   async remove({ id }: Container, isShared: boolean): Promise<void> {
     await this.#run(
-      `${isShared ? withdrawal(id) : ''}\n${script`docker stop ${id}; docker rm ${id}`}`,
+      `${isShared ? withdrawal([id]) : ''}\n${script`docker stop ${id}; docker rm ${id}`}`,
     );
   }
 
@@ -182,15 +185,16 @@ export class HostSteps {
 }
 
 /**
- * Takes a container out of its services, and waits for the requests that it is answering. If the
- * script then fails and leaves it running, a restart lets it serve again.
+ * Takes containers out of their services, and waits for the requests that they are answering. If
+ * the script then fails and leaves one running, a restart lets it serve again.
  */
-function withdrawal(id: string): string {
-  return script`skein agent withdraw --container ${id}
-    withdrawn=${id}
-    trap '[ "$(docker inspect -f "{{.State.Running}}" $withdrawn 2>/dev/null)" != true ] || docker restart $withdrawn' EXIT
-    pid=$(docker inspect -f '{{.State.Pid}}' $withdrawn)
-    for _ in $(seq ${`${drainSeconds * 10}`}); do
-      awk ${hasClients} /proc/$pid/net/tcp* 2>/dev/null || break; sleep 0.1
+function withdrawal(ids: readonly string[]): string {
+  return script`withdrawn=${ids.join(' ')}
+    restart() { for id in $withdrawn; do docker ps -q --filter id=$id | xargs -r docker restart; done; }
+    for id in $withdrawn; do skein agent withdraw --container $id; trap restart EXIT; done
+    for pid in $(docker inspect -f '{{.State.Pid}}' $withdrawn); do
+      for _ in $(seq ${`${drainSeconds * 10}`}); do
+        awk ${hasClients} /proc/$pid/net/tcp* 2>/dev/null || break; sleep 0.1
+      done
     done`;
 }

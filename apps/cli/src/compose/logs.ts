@@ -12,7 +12,7 @@ import { containersOn } from './survey';
 
 export interface LogsOptions extends CommonOptions {
   readonly follow?: boolean;
-  readonly tail?: number;
+  readonly tail?: string;
   readonly since?: string;
   readonly timestamps?: boolean;
 }
@@ -25,7 +25,8 @@ interface LogLine {
   readonly text: string;
 }
 
-const composeLine = /^(?<container>\S+) +\| (?<time>\d{4}-\S+Z) ?(?<text>.*)$/s;
+/** Some releases of Compose begin a line with the sequence that clears it. */
+const composeLine = /^(?:\p{Cc}\[2K)?(?<container>\S+) +\| (?<time>\d{4}-\S+Z) ?(?<text>.*)$/su;
 
 export async function logs(
   out: Output,

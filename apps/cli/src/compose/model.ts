@@ -44,6 +44,9 @@ const resourcesSchema = z
       driver_opts: z.unknown().optional(),
       external: z.unknown().optional(),
       file: z.string().optional(),
+      content: z.string().optional(),
+      /** The name of the variable that has the content. */
+      environment: z.string().optional(),
     }),
   )
   .default({});

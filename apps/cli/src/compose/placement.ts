@@ -27,7 +27,14 @@ export interface PlacementFacts {
   readonly sourcesOn: (host: string) => HostDetails['sources'] | undefined;
   /** Whether a path of the model has files that Skein copies. */
   readonly isCopied: (path: string) => boolean;
-  readonly endpoints: readonly Pick<EndpointView, 'host' | 'placement'>[];
+  readonly endpoints: readonly Pick<EndpointView, 'host' | 'network' | 'placement'>[];
+}
+
+/** A container of a service, as the cluster knows it. */
+interface Placed {
+  readonly host: string;
+  readonly network: string;
+  readonly belongsTo: readonly string[] | undefined;
 }
 
 const maxNamed = 10;
@@ -66,11 +73,11 @@ export class Placement {
     return this.#placed(service).some((own) => own.host === host && own.belongsTo !== undefined);
   }
 
-  #placed({ name }: Service): { host: string; belongsTo: readonly string[] | undefined }[] {
+  #placed({ name }: Service): Placed[] {
     const project = projectSuffix(this.facts.model.name);
-    return this.facts.endpoints.flatMap(({ host, placement }) =>
+    return this.facts.endpoints.flatMap(({ host, network, placement }) =>
       placement?.project === project && placement.name === name.toLowerCase() && !placement.isOneOff
-        ? { host, belongsTo: placement.belongsTo }
+        ? { host, network, belongsTo: placement.belongsTo }
         : [],
     );
   }
@@ -217,11 +224,12 @@ export class Placement {
       (other) => this.#withContainers(other).length > 0 && this.#sharedStorage(service, other),
     );
     if (present.length === 0 && isOfOthers) return;
-    const move = `skein service move NETWORK ${name} ${hosts[0]}`;
+    const [placed] = this.#placed(service);
+    const move = `skein service move ${placed?.network} ${name}.${projectSuffix(model.name)} ${hosts[0]}`;
     throw refusal(
       `${name} has its data on ${names(former)}, and would start without it on ${names(hosts)}`,
-      present.length > 0 && this.#placed(service).length > 0
-        ? `Copy the data, and run '${move}'. Then run this again. See 'skein help compose'.`
+      present.length > 0 && placed !== undefined
+        ? `Copy the data, and run '${move}'. Then run this again.`
         : `Copy its volumes and folders to ${hosts[0]}, and remove its containers on ${names(former)}. Then run this again.`,
     );
   }

@@ -2,7 +2,7 @@
 
 import { listed } from '@skein/basics';
 import { isServing, placeOf, replicasIn, type Container } from './container';
-import { imageOf, replicasOf, volumesOf } from './model';
+import { imageOf } from './model';
 import { networksToSwitch, type Difference, type ServicePlan, type Step } from './plan';
 import type { ProjectHost, Situation } from './situation';
 
@@ -14,7 +14,7 @@ const counted = (count: number, word: string): string =>
 export const differenceTexts: Readonly<Record<Difference, string>> = {
   settings: 'its settings have changed',
   image: 'its image is new',
-  files: 'a file that it mounts has changed',
+  files: 'one of its files has changed',
   network: 'its network is new',
   dependency: 'a service that it depends on is replaced',
   forced: 'you have asked for it',
@@ -78,8 +78,9 @@ function serviceLines({ service: { name }, steps, pauses }: ServicePlan): string
 }
 
 export function planWarnings(situation: Situation, plans: readonly ServicePlan[]): string[] {
-  const { placement, hosts } = situation;
+  const { project, placement, hosts } = situation;
   return [
+    ...project.warnings,
     ...placement.warnings,
     ...hosts.flatMap(({ id, changes: { kept } }) =>
       kept[0] ? `${id} keeps its own version of ${names(kept)}, which was changed there` : [],
@@ -93,8 +94,6 @@ function serviceWarnings({ project: { model }, hosts }: Situation, plan: Service
   const { name } = service;
   const replaced = steps.flatMap((step) => (step.kind === 'replace' ? step.container : []));
   const isRolling = !pauses && replaced.some(isServing);
-  const named = volumesOf(model, service);
-  const hasAnonymous = replaced.some(({ volumes }) => volumes.some((own) => !named.includes(own)));
   const images = hosts
     .filter((host) => plan.hosts.includes(host.id) && host.newImages.size === 0)
     .flatMap(({ containers }) => replicasIn(containers, name).map(({ imageId }) => imageId));
@@ -106,9 +105,8 @@ function serviceWarnings({ project: { model }, hosts }: Situation, plan: Service
     isRolling &&
       service.ports.length > 0 &&
       `Each host closes the \`ports\` of ${name} while its replica is replaced. The label skein.publish keeps them open`,
-    hasAnonymous &&
-      replicasOf(service) > 1 &&
-      `The replicas of ${name} get new anonymous volumes. The former ones stay, without a container`,
+    steps.some((step) => step.kind === 'replace' && step.together.length > 0) &&
+      `The replicas of ${name} on one host are replaced together, so that they keep their anonymous volumes`,
     isPulled &&
       new Set(images).size > 1 &&
       `The hosts of ${name} have different images under the name ${imageOf(model, service)}. To pull it on all, add --pull`,

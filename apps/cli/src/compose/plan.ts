@@ -1,7 +1,8 @@
 // Decides what a deploy does to the containers of each service, and in which order. Pure.
 
 import { hasSucceeded, isServing, replicasIn, type Container } from './container';
-import { imageOf, isJob, isSkeinDriver, replicasOf, type Model, type Service } from './model';
+import { imageOf, isJob, isSkeinDriver, replicasOf, volumesOf } from './model';
+import type { Model, Service } from './model';
 import type { Placement } from './placement';
 import type { HostDetails, HostSurvey } from './survey';
 
@@ -15,12 +16,20 @@ export interface HostState extends HostSurvey, HostDetails {
 /** What makes a container differ from the file. */
 export type Difference = 'settings' | 'image' | 'files' | 'network' | 'dependency' | 'forced';
 
+interface Replacement {
+  readonly kind: 'replace';
+  readonly container: Container;
+  readonly difference: Difference;
+  /** The host's other replicas, if they must be replaced with it. */
+  readonly together: readonly Container[];
+}
+
 export type Step =
   /** Creates the replicas that are missing, and starts those that are stopped. */
   | { readonly kind: 'start'; readonly hosts: readonly string[] }
   /** Waits until the replicas that need no change are ready. */
   | { readonly kind: 'wait'; readonly containers: readonly Container[] }
-  | { readonly kind: 'replace'; readonly container: Container; readonly difference: Difference }
+  | Replacement
   | { readonly kind: 'remove'; readonly container: Container };
 
 export interface ServicePlan {
@@ -101,10 +110,11 @@ function planService(
     ([name, { restart }]) =>
       restart && earlier.get(name)?.steps.some(({ kind }) => kind === 'replace'),
   );
+  const namedVolumes = volumesOf(model, service);
   const surplus: Container[] = [];
   const leaving: Container[] = [];
   const same: Container[] = [];
-  const replacements: (Step & { kind: 'replace' })[] = [];
+  const replacements: Replacement[] = [];
   const starts: string[] = [];
   const arrivals: string[] = [];
   for (const host of facts.hosts) {
@@ -120,8 +130,13 @@ function planService(
       const difference =
         differenceOf(model, service, container, host) ??
         (forced.has(container.id) ? 'forced' : followsDependency ? 'dependency' : undefined);
-      if (difference !== undefined) replacements.push({ kind: 'replace', container, difference });
-      else if (['running', 'restarting'].includes(container.state)) same.push(container);
+      // Invariant (P11): only Compose gives anonymous volumes to a replacement, and it takes all.
+      const hasAnonymous = container.volumes.some((name) => !namedVolumes.includes(name));
+      const together = hasAnonymous ? ranked.filter((other) => other !== container) : [];
+      if (difference !== undefined) {
+        replacements.push({ kind: 'replace', container, difference, together });
+        if (together.length > 0) break;
+      } else if (['running', 'restarting'].includes(container.state)) same.push(container);
       else needsStart ||= !isDone(container);
     }
     if (needsStart) (all.length > 0 ? starts : arrivals).push(host.id);
@@ -146,7 +161,7 @@ function planService(
   const staying = (hosts.length - (mustLeaveFirst ? arrivals.length : 0)) * wanted;
   const servingElsewhere = mustLeaveFirst ? leaving.filter(isServing).length : 0;
   const pauses =
-    (serving.length > 0 && staying + servingElsewhere < 2) ||
+    serving.some(({ together }) => staying + servingElsewhere <= together.length + 1) ||
     (staying === 0 && servingElsewhere > 0);
   return { service, hosts, steps, pauses };
 }

@@ -28,6 +28,8 @@ export interface ProjectFolder {
   readonly inputs: ReadonlyMap<string, { readonly isSecret: boolean }>;
   /** The variables of this process that the files use. */
   readonly variables: Readonly<Record<string, string>>;
+  /** Those of `envFiles`, as they are written there. */
+  readonly savedVariables: NodeJS.Dict<string>;
 }
 
 const usualNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
@@ -73,6 +75,7 @@ export function readProjectFolder(
     envFiles: envFiles.map((file) => relative(root, file)),
     inputs: found.files,
     variables: Object.fromEntries(variables),
+    savedVariables: parseEnv(envFiles.map((file) => readText(file)).join('\n')),
   };
 }
 
@@ -132,6 +135,9 @@ class Inputs {
     this.files.set(path, { isSecret: kind.isSecret });
     for (const [, name] of text.replaceAll('$$', '').matchAll(/\$\{?([a-z_]\w*)/gi))
       this.variables.add(name!);
+    // In an env file, a name alone takes the value that Compose has.
+    const alone = kind.isSecret ? text.matchAll(/^\s*(?:export\s+)?([a-z_]\w*)\s*$/gim) : [];
+    for (const [, name] of alone) this.variables.add(name!);
     return text;
   }
 

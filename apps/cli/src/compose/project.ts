@@ -25,6 +25,8 @@ export interface Project {
   readonly allServices: readonly string[] | undefined;
   /** The options of Compose that choose the files and the profiles. */
   readonly words: readonly string[];
+  /** What Compose has warned of, such as a variable that is not set. */
+  readonly warnings: readonly string[];
 }
 
 /** The files are read in a temporary folder below this one, which only root can open. */
@@ -42,7 +44,10 @@ export function withHosts<Result>(
   return withLogins(typed, (logins) => work(logins, folder));
 }
 
-/** Returns the variables of this process as the text of an env file. */
+/**
+ * Returns the variables of this process as the text of an env file. Compose reads it first, so that
+ * the other env files can use them, and last, so that they win.
+ */
 export function variablesText({ variables }: ProjectFolder): string {
   const escaped = (value: string): string =>
     value
@@ -95,9 +100,10 @@ async function readModel(
   { ssh, id }: Login,
   folder: ProjectFolder,
   words: readonly string[],
-): Promise<Pick<Project, 'model' | 'allServices'>> {
+): Promise<Pick<Project, 'model' | 'allServices' | 'warnings'>> {
   // Compose names a project after its folder.
   const place = `${parents}/${basename(folder.root)}`;
+  const ownPaths = new RegExp(`${runFolder}/read\\.\\w+/${RegExp.escape(place)}/?`, 'g');
   const archive = packTar([
     { type: 'content', target: 'variables', content: variablesText(folder) },
     ...(await inputFiles(folder)).map(
@@ -108,23 +114,32 @@ async function readModel(
     .runAtOnce(
       script`mkdir -p -m 700 ${runFolder}; own=$(mktemp -d ${runFolder}/read.XXXXXX)
         trap 'rm -rf "$own"' EXIT; trap exit HUP PIPE; tar -xm -C "$own"; cd "$own"/${place}
-        compose() { docker compose ${words} --env-file "$own/variables" "$@"; }
+        compose() { docker compose --env-file "$own/variables" ${words} --env-file "$own/variables" "$@"; }
         compose --profile '*' config --services >"$own/all" 2>/dev/null & listing=$!
-        model=$(compose config --format json); wait $listing || : >"$own/all"
-        echo "$own"; echo all $(cat "$own/all"); printf %s "$model"`,
+        model=$(compose config --format json 2>"$own/said") || { cat "$own/said" >&2; exit 1; }
+        wait $listing || : >"$own/all"
+        echo "$own"; echo all $(cat "$own/all"); tr '\n' '\t' <"$own/said"; printf '\n%s' "$model"`,
       archive,
     )
     .catch((thrown: SkeinError) => {
       const reason = thrown.message.replace(/^A command has failed on \S+ /, '');
       if (reason === thrown.message) throw thrown;
-      const ownPaths = new RegExp(`${runFolder}/read\\.\\w+/${RegExp.escape(place)}/?`, 'g');
       throw refusal(
         `Compose on ${id} refuses the project: ${reason.replaceAll(ownPaths, '')}`,
         'It reads the files of this machine, and no file that only a host has.',
       );
     });
-  const [own = '', all = '', ...lines] = output.split('\n');
+  const [own = '', all = '', said = '', ...lines] = output.split('\n');
   const allServices = all.split(' ').slice(1);
   const model = parseModel(lines.join('\n'), `${own}/${place}`);
-  return { model, allServices: allServices.length > 0 ? allServices : undefined };
+  const messages = said.split('\t').filter(Boolean).map(messageOf);
+  const warnings = [...new Set(messages)].map(
+    (text) => `Compose: ${text.replaceAll(ownPaths, '')}`,
+  );
+  return { model, warnings, allServices: allServices.length > 0 ? allServices : undefined };
+}
+
+/** Leaves out the time and the level of a line that Compose has logged. */
+function messageOf(line: string): string {
+  return /msg="(.*)"$/.exec(line)?.[1]?.replaceAll('\\"', '"') ?? line;
 }

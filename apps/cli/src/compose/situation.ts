@@ -3,13 +3,13 @@
 import { join } from 'node:path';
 import { replicasIn } from './container';
 import { copiedFiles, type CopiedFiles } from './copied-files';
-import { buildHash, fileChanges, filesFor, type FileChanges } from './file-changes';
+import { buildHash, contentHash, fileChanges, filesFor, type FileChanges } from './file-changes';
 import { clusterEndpoints, type Login, type Logins } from './logins';
 import { bindsOf, builderOf, imageOf, isWithin, type Service } from './model';
 import { Placement, type ClusterHost } from './placement';
 import type { HostState } from './plan';
 import type { Project } from './project';
-import { detailsOf, surveyHost, type HostDetails, type HostSurvey } from './survey';
+import { detailsOf, surveyHost, type HostDetails, type HostSurvey, type Notes } from './survey';
 
 /** A host that has the project, or is to get it. */
 export interface ProjectHost extends HostState {
@@ -17,6 +17,7 @@ export interface ProjectHost extends HostState {
   /** Those of the deploy that run here. */
   readonly services: readonly Service[];
   readonly changes: FileChanges;
+  readonly contents: Notes['contents'];
   /** The services whose images are built here, each with the hash of what it is built from. */
   readonly builds: ReadonlyMap<Service, string>;
   readonly pulls: readonly Service[];
@@ -103,7 +104,7 @@ export async function gather(
 export function projectHosts(
   seen: readonly Seen[],
   {
-    project: { model },
+    project,
     copied,
     services,
     placement,
@@ -112,6 +113,7 @@ export function projectHosts(
   },
   options: ImageOptions,
 ): ProjectHost[] {
+  const { model } = project;
   const known = seen.flatMap(({ details, ...own }) => (details ? { ...own, details } : []));
   const runsOn = (id: string) => (service: Service) => placement.hostsOf(service.name).includes(id);
   // If one host lacks an image, all pull it, so that they run the same version.
@@ -125,6 +127,12 @@ export function projectHosts(
   };
   const allPaths = new Set(copied.files.map(({ path }) => path));
   const composeFiles = copied.files.filter(({ kind }) => kind === 'input').map(({ path }) => path);
+  const contents = Object.fromEntries(
+    model.services.flatMap((service) => {
+      const hash = contentHash(project, service);
+      return hash === undefined ? [] : [[service.name, hash] as const];
+    }),
+  );
   return known.map(({ login, survey, details }) => {
     const own = services.filter(runsOn(login.id));
     // A host that gets no service keeps its files as they are.
@@ -142,7 +150,9 @@ export function projectHosts(
     }
     const pulls = own.filter(needsPull);
     const changed = [...changes.written.map(({ path }) => path), ...changes.deleted];
+    const noted = survey.notes?.contents ?? {};
     const seesChange = (service: Service): boolean =>
+      (Object.hasOwn(contents, service.name) && contents[service.name] !== noted[service.name]) ||
       bindsOf(model, service).some(({ source }) =>
         changed.some((path) => {
           const file = join(model.root, path);
@@ -166,6 +176,7 @@ export function projectHosts(
       login,
       services: own,
       changes,
+      contents: { ...noted, ...contents },
       builds,
       pulls,
       newImages,

@@ -18,6 +18,8 @@ const notesSchema = z.object({
   files: z.record(z.string(), z.object({ hash: z.string(), mode: z.int() })),
   /** By image: a hash of the files and settings from which it was built. */
   builds: z.record(z.string(), z.string()),
+  /** By service: a hash of its configs and secrets that are no files. */
+  contents: z.record(z.string(), z.string()),
   /** The ids of containers that have started before a file of theirs was replaced. */
   outdated: z.array(z.string()),
 });
