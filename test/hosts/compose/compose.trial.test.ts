@@ -20,7 +20,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
 
   beforeAll(async () => {
     await world.add(...ids);
-    const current = await provided('current-compose', { home, signal, step: () => undefined });
+    const current = await provided('current-compose', { home, signal });
     const plugins = '"$world/h3/root/usr/local/lib/docker/cli-plugins"';
     await world.hosts.outside(`mkdir -p ${plugins}; cp "$1" ${plugins}`, current);
     laptop = new Laptop(world.hosts);

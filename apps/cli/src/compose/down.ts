@@ -4,7 +4,7 @@
 import { listed } from '@skein/basics';
 import type { Output } from '@skein/cli-output';
 import { projectSuffix } from '@skein/share';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import { demandConsent } from '../framework/session';
 import { Steps } from '../output/steps';
 import type { Container } from './container';

@@ -1,9 +1,11 @@
 // skein compose exec and run: one command in a container, on a host that has its service.
 
+/* eslint-disable skein/one-reader -- The container gets the input as bytes. */
+
 import type { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { stdout } from '@skein/machine';
-import { script, type Ssh } from '../client/ssh';
+import { stderr, stdout } from '@skein/machine';
+import { script, type Ssh } from '../ssh/ssh';
 import { warn } from '../output/texts';
 import { replicasIn } from './container';
 import { composeIn } from './host-steps';
@@ -131,7 +133,7 @@ async function passThrough(ssh: Ssh, lines: string, options: ExecOptions): Promi
   }
   const running = ssh.start(lines);
   process.stdin.pipe(running.input);
-  running.errors.pipe(process.stderr, { end: false });
+  running.errors.on('data', (chunk: Buffer) => void stderr.data(chunk));
   for await (const chunk of running.output) await stdout.data(chunk);
   process.exitCode = await running.exitCode;
   process.stdin.destroy();

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import { Mutex } from '@skein/basics';
 import { composeLabelPrefix } from '@skein/share';
 import { packTar } from 'modern-tar/fs';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import type { Container } from './container';
 import type { ProjectLock } from './lock';
 import { imageOf, projectLabel, replicasOf, type Service } from './model';

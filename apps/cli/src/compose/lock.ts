@@ -4,7 +4,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { text } from 'node:stream/consumers';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import type { Login } from './logins';
 import { runFolder, variablesText, type Project } from './project';
 

@@ -7,7 +7,7 @@ import { compareVersions, plainValue } from '@skein/basics';
 import type { EndpointView, HostView } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { findContext, readContexts } from '../client/contexts';
-import { destinationOf, script, Ssh } from '../client/ssh';
+import { destinationOf, script, Ssh } from '../ssh/ssh';
 import { hasProgram } from '../machine/programs';
 import { refusal } from './refusal';
 

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { colors, type Output } from '@skein/cli-output';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import type { Login } from './logins';
 import { demandServices, readProject, withHosts, type CommonOptions } from './project';
 import { warnOfUnreached } from './ps';

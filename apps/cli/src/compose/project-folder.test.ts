@@ -22,7 +22,11 @@ it('finds the files that Compose reads, from a folder below the project', () => 
 services: { web: { <<: *all, ports: !override [] } }\r\n`,
     'compose.override.yml': 'services: { web: { extends: { file: base.yml, service: a } } }',
     'more/db.yml': 'services: { db: { env_file: db.env } }',
-    ...{ 'base.yml': '', '.env': '', 'all.env': '', 'more/db.env': '', 'unused.env': '' },
+    'base.yml': '',
+    '.env': '',
+    'all.env': '',
+    'more/db.env': '',
+    'unused.env': '',
   });
   const { inputs, ...folder } = readProjectFolder({}, join(root, 'more'), {});
   expect(folder).toMatchObject({

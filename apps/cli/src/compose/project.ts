@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { listed } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { packTar } from 'modern-tar/fs';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import { inputFiles } from './copied-files';
 import { composeNeeded, withLogins, type Login, type Logins } from './logins';
 import { findService, parseModel, type Model } from './model';

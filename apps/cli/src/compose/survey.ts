@@ -3,7 +3,7 @@
 import { dirname, join, relative } from 'node:path';
 import { listed } from '@skein/basics';
 import * as z from 'zod';
-import { script } from '../client/ssh';
+import { script } from '../ssh/ssh';
 import { parseContainer, type Container } from './container';
 import type { CopiedFile } from './copied-files';
 import type { Login } from './logins';

@@ -17,7 +17,7 @@ import { hostsOf, Installation } from './installation';
 import { ensureContext } from './own-context';
 import { describePackage, packageSource, versionOfPackages } from './packages';
 import { demandDifferentNames, existingManager, needsInit, planFor, planLines } from './plan';
-import { destinationOf, Ssh } from '../client/ssh';
+import { destinationOf, Ssh } from '../ssh/ssh';
 import { pathsFrom, survey, type Machine, type Path } from './survey';
 
 export interface InstallOptions {

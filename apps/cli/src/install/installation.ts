@@ -11,7 +11,7 @@ import { portsToOpen } from '../machine/ports';
 import type { Steps } from '../output/steps';
 import { installPackage, type Package } from './packages';
 import type { Plan } from './plan';
-import type { Ssh } from '../client/ssh';
+import type { Ssh } from '../ssh/ssh';
 import { unfinishedPath, type Machine } from './survey';
 
 /** Long enough for the restarts on a slow machine. */

@@ -10,7 +10,7 @@ import { readContexts, type ClusterLogin, type Context } from '../client/context
 import { contextUsage, writeContexts } from '../context/context';
 import type { Steps } from '../output/steps';
 import { descriptionOn } from './installation';
-import type { Ssh } from '../client/ssh';
+import type { Ssh } from '../ssh/ssh';
 
 const answerLimitMs = 5_000;
 

@@ -9,7 +9,7 @@ import { buildInfo, homeFolder, stateFolder } from '@skein/machine';
 import { invalidField } from '../framework/invalid-field';
 import { loadLab } from '../lab/load-lab';
 import { checkFailed } from '../machine/machine-checks';
-import type { Ssh } from '../client/ssh';
+import type { Ssh } from '../ssh/ssh';
 import type { Machine } from './survey';
 
 export interface Package extends Pick<Machine, 'architecture' | 'packageKind'> {

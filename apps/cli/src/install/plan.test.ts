@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals';
 import { defaultPorts, type HostDescription } from '@skein/install';
 import { planFor, planLines, type Situation } from './plan';
-import { destinationOf } from '../client/ssh';
+import { destinationOf } from '../ssh/ssh';
 import type { Machine, Path } from './survey';
 
 const version = '0.9.0';

@@ -7,7 +7,7 @@ import { crossesInternet } from '@skein/share';
 import { candidatesOf, hostIdOf, type OwnAddress } from '../machine/choices';
 import { checkFailed } from '../machine/machine-checks';
 import { outputOf } from '../machine/programs';
-import type { Ssh } from '../client/ssh';
+import type { Ssh } from '../ssh/ssh';
 
 /** Exists on a manager until a run has ended. It has the recovery key until that has been shown. */
 export const unfinishedPath = '/etc/skein/install-unfinished';
