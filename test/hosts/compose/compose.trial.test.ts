@@ -2,10 +2,11 @@
 // Runs alone: three hosts boot.
 
 import { beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { provided, type HostId } from '@skein/application';
 import { home } from '../../support/skein-command';
 import { describeWherePossible, lackingProgram } from '../../support/where-possible';
-import { BootedHosts, lacking, prepareMs, signal } from '../booted-hosts';
+import { BootedHosts, lacking, prepareMs, signal, soon } from '../booted-hosts';
 import { Laptop } from '../install/laptop';
 import { immich, mastodon, nextcloud } from './applications';
 
@@ -107,8 +108,9 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
     await write('photos', {
       'docker-compose.yml': { ...immich, services: { ...immich.services, database } },
     });
-    expect(await refused('photos', 'up')).toContain('database has its data on h3');
-    await world.on('h1', 'skein service move immich-default database h2 --yes');
+    const said = await refused('photos', 'up');
+    expect(said).toContain('database has its data on h3');
+    await world.on('h1', `${advised('compose/placement: skein service move', said)} --yes`);
     await compose('photos', 'up');
     expect((await running('immich')).slice(1)).toEqual([
       expect.stringContaining('database'),
@@ -248,11 +250,55 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
     expect(await world.on('h2', facts)).toBe('bridge\nadmin');
   });
 
+  it('advises the way from each refusal to a running project', async () => {
+    const cwd = 'advised';
+    const follow = async (step: string, said: string, values = {}, more = ''): Promise<string> => {
+      const words = advised(step, said, values).replace(/^skein | …$/g, '');
+      const outcome = await laptop.skein(`${words} ${more}`, { cwd });
+      expect({ failure: outcome.code === 0 ? undefined : outcome.said }).toEqual({});
+      return outcome.said;
+    };
+    const file = { services: { app: { ...sleeper, ...on('h3') } }, networks: { default: skein } };
+    await write(cwd, { 'other.yml': file });
+    const withoutFile = await refused('/', 'ps');
+    await follow(
+      'compose/project-folder: skein compose -f',
+      withoutFile,
+      { FILE: 'other.yml' },
+      'ps',
+    );
+    await laptop.shell(`mv ${cwd}/other.yml ${cwd}/compose.yml`);
+    await laptop.shell(`sed -i 's/"logins"/"lost"/' skein/contexts.json`);
+    await follow(
+      'compose/logins: skein install',
+      await refused(cwd, 'ps'),
+      {},
+      'h1 admin@h2 h3 --yes',
+    );
+    await world.on('h1', 'skein host drain h3');
+    await follow('compose/placement: skein host undrain', await refused(cwd, 'up'));
+    await follow('compose/exec: skein compose up --no-start', await refused(cwd, 'run app true'));
+    await compose(cwd, 'run app true');
+    await follow('compose/ps: skein compose up', await compose(cwd, 'ps'));
+    expect(await running(cwd)).toEqual(['', '', 'app']);
+  });
+
   it('changes nothing while a host cannot be reached', async () => {
     await world.on('h3', 'systemctl stop ssh.socket ssh || systemctl stop ssh');
     await write('wiki', { note: 'new' });
     expect(await refused('wiki', 'up')).toContain('No connection to h3');
     await world.refused('h2', 'ls /home/admin/wiki/note');
     expect(await refused('wiki', 'ps')).toMatch(/db +h2/);
+  });
+
+  it('starts the service of a lost host elsewhere only after that host is removed', async () => {
+    await world.hosts.cutPower('h3');
+    const file = { services: { app: { ...sleeper, ...on('h1') } }, networks: { default: skein } };
+    await write('advised', { 'compose.yml': file });
+    const said = await refused('advised', 'up --host h1,admin@h2');
+    await soon(() =>
+      world.on('h1', `${advised('compose/placement: skein host remove', said)} --yes`),
+    );
+    expect(await compose('advised', 'up')).toContain('Started app on h1');
   });
 });

@@ -1,6 +1,6 @@
 // This clone as the laptop of booted hosts. Its ssh can kill a command of `skein` in a chosen step.
 
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { addressOf, type HostId, type Hosts } from '@skein/application';
 import type { Typed } from '../../docs/document-shell';
 import { home } from '../../support/skein-command';
@@ -71,7 +71,7 @@ export class Laptop {
     };
     const prefix = [
       'env',
-      `--chdir=${join(folder, more.cwd ?? '')}`,
+      `--chdir=${resolve(folder, more.cwd ?? '')}`,
       ...Object.entries(variables).map((pair) => pair.join('=')),
     ];
     return atTerminal(this.hosts, prefix, `${join(home, 'skein')} ${args}`, more.answers);

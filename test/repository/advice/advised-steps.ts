@@ -33,6 +33,8 @@ export function stringsIn(path: string, text: string): string[] {
   const strings: string[] = [];
   const visit = (node: ts.Node): void => {
     if (ts.isPropertyAssignment(node) && descriptions.includes(node.name.getText(file))) return;
+    // A script runs on a host, and nobody reads it.
+    if (ts.isTaggedTemplateExpression(node) && node.tag.getText(file) === 'script') return;
     if (ts.isStringLiteralLike(node)) strings.push(node.text);
     if (ts.isTemplateExpression(node))
       strings.push(node.head.text + node.templateSpans.map(textOf).join(''));

@@ -2,7 +2,7 @@
 
 /** These commands change nothing, so no fault can end with them. */
 export const onlyReads =
-  / (doctor|status|show|list|top|addresses|keys|alarms|podman info)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
+  / (doctor|status|show|list|top|addresses|keys|alarms|podman info|compose ps)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
 
 /** These texts describe something, or are no message. */
 const mentions = [
@@ -10,6 +10,7 @@ const mentions = [
   'authority/x509: skein authority',
   'backup/recovery-key: skein init',
   'cluster/adopt: skein authority create --manager',
+  'compose/logins: ssh is',
   'contracts/cluster-token: skein agent install',
   'contracts/cluster-token: skein init',
   'install/install: ssh is',
@@ -20,11 +21,11 @@ const mentions = [
   'install/own-context: skein context export',
   'install/packages: systemctl start',
   'install/packages: systemctl try-restart',
-  'install/ssh: ssh knows',
   'install/survey: firewall-cmd --state',
   'install/survey: sed -n',
   'install/survey: skein status --json',
   'output/failure: skein install',
+  'ssh/ssh: ssh knows',
   'contracts/managers: skein cluster',
   'install/by-hand: skein authority create --manager',
   'install/host-files: skein cluster layout',

@@ -24,10 +24,7 @@ export function demandDeployable(
     const { id, folder, changes } = host;
     const { version = '0' } = cluster.find((own) => own.id === id) ?? {};
     if (compareVersions(version, `${leastRelease}-0`) < 0)
-      throw refusal(
-        `${id} has Skein ${version}`,
-        `Upgrade it to ${leastRelease} with 'skein install'.`,
-      );
+      throw refusal(`${id} has Skein ${version}`, `Upgrade the cluster to ${leastRelease} first.`);
     demandSameInputs(situation, host);
     demandSources(situation, host);
     if (changes.conflicts.length > 0 && !replaceFiles)

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import type { CopiedFile } from './copied-files';
 import { fileChanges, filesFor } from './file-changes';
-import { modelOf, root } from './sample-project';
+import { modelOf, root } from '../../test/sample-project';
 
 const fileOf = (hash: string, kind: CopiedFile['kind'] = 'plain'): CopiedFile => ({
   path: 'file',

@@ -36,7 +36,7 @@ export interface Logins {
 const leastCompose = '2.20.0';
 export const composeNeeded = `Docker with Compose ${leastCompose} or newer`;
 
-const identify = `[ ! -e /etc/skein/host.json ] || tr -d '\\n' </etc/skein/host.json; echo '|'
+const identify = script`[ ! -e /etc/skein/host.json ] || tr -d '\n' </etc/skein/host.json; echo '|'
   docker compose version --short 2>/dev/null || true`;
 
 /** The connections last until the work has ended. */

@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import type { Container } from './container';
 import type { Model } from './model';
 import { Placement, type PlacementFacts } from './placement';
-import { containerOf, hostsOf, modelOf } from './sample-project';
+import { containerOf, hostsOf, modelOf } from '../../test/sample-project';
 
 const ids = ['h1', 'h2', 'h3'];
 const on = (hosts: string): object => ({ labels: { 'skein.hosts': hosts } });

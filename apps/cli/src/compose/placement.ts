@@ -175,7 +175,7 @@ export class Placement {
     if (unreached !== undefined)
       throw refusal(
         `${service.name} ${hosts.includes(unreached) ? 'belongs on' : 'has a container on'} ${unreached}, for which there is no login`,
-        `Add --host USER@${unreached}. If that host is lost, remove it with 'skein host remove', or use 'skein service move'.`,
+        `Add --host USER@${unreached}. If that host is lost, run 'skein host remove ${unreached}'.`,
       );
     const lacking = hosts.find((id) => surveys.every((survey) => survey.id !== id));
     if (lacking !== undefined)

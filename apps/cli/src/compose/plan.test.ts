@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals';
 import type { Container } from './container';
 import type { Model } from './model';
 import { planServices, type Step } from './plan';
-import { containerOf, hostsOf, modelOf } from './sample-project';
+import { containerOf, hostsOf, modelOf } from '../../test/sample-project';
 
 const old = { settingsHash: 'old' };
 const web = (host: string, more: Partial<Container> = {}): Container =>

@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals';
 import type { Container } from './container';
 import { Readiness, type Expectation, type Verdict } from './readiness';
-import { containerOf } from './sample-project';
+import { containerOf } from '../../test/sample-project';
 
 const ended = (exitCode: number): Partial<Container> => ({ state: 'exited', exitCode });
 const crashed = (restarts: number): Partial<Container> => ({ state: 'restarting', restarts });

@@ -23,7 +23,7 @@ describe('skein help', () => {
     // The prompt takes the last of 24 lines.
     expect(lines.length).toBeLessThanOrEqual(23);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
-    expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
+    expect(text).toMatch(/^Everyday commands:\n {2}compose +run a Compose project/m);
     expect(text).toMatch(/^Set up a cluster: +install init join /m);
     expect(text).toContain('`skein help all`');
   });
@@ -33,7 +33,7 @@ describe('skein help', () => {
     const listed = [...text.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name);
     expect(listed).toEqual(Object.values(commandGroups).flat());
     expect(text.match(/^\S.*:$/gm)).toEqual(['Options:', ...Object.keys(commandGroups)]);
-    expect(text).toMatch(/^Everyday commands:\n {2}network +manage networks/m);
+    expect(text).toMatch(/^Everyday commands:\n {2}compose +run a Compose project/m);
     expect(text).toMatch(/^For developers of Skein:\n {2}test /m);
   });
 

@@ -1,8 +1,8 @@
 // Projects, hosts and containers for the tests of `skein compose`.
 
-import type { Container } from './container';
-import { parseModel, type Model } from './model';
-import type { HostState } from './plan';
+import type { Container } from '../src/compose/container';
+import { parseModel, type Model } from '../src/compose/model';
+import type { HostState } from '../src/compose/plan';
 
 export const root = '/run/skein-compose/read.1/a/b/shop';
 
