@@ -38,9 +38,10 @@ it.each<[string, Fields[], Record<Mode, number[]>]>([
   ['one healthy container', [{}], { dns: [1], vip: [serviceHost], auto: [1] }],
   [
     'a container that has ended',
-    [{ ...named, unready: 'stopped' }],
+    [{ unready: 'stopped' }],
     { dns: [], vip: [serviceHost], auto: [] },
   ],
+  ['a hostname that has ended', [{ ...named, unready: 'stopped' }], { dns: [], vip: [], auto: [] }],
   ['the only hostname', [named], { dns: [1], vip: [1], auto: [1] }],
   ['the only hostname beside a replica', [{}, named], { dns: [2], vip: [2], auto: [2] }],
   [

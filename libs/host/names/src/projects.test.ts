@@ -160,3 +160,18 @@ it("a client's own alias wins over the service of another project", () => {
   zone.stopped.replace([ownedNamesOf(own)]);
   expect(ask('app', [zone])).toBe('only on a bridge: app');
 });
+
+it("a member's hostname does not lead to the address of its service while it is stopped", () => {
+  const member = container(1, 'shop', { service: 'db1', aliases: ['db1'], hostname: 'db1' });
+  const answerWith = (endpoints: NamedEndpoint[], stopped: NamedEndpoint[] = []): string => {
+    const zone = zoneOf('shop', client('shop'), ...endpoints);
+    zone.putService({ name: 'db1', addresses: ['10.1.0.200'], serving: [] });
+    zone.stopped.replace(stopped.map(ownedNamesOf));
+    return ask('db1', [zone]);
+  };
+  expect(answerWith([member])).toBe('1');
+  expect(answerWith([{ ...member, isHostDown: true }])).toBe('1');
+  expect(answerWith([{ ...member, unready: 'stopped' }])).not.toBe('200');
+  expect(answerWith([], [member])).toBe('only on a bridge: db1');
+  expect(answerWith([{ ...member, hostname: undefined, unready: 'stopped' }])).toBe('200');
+});

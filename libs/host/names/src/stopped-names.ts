@@ -10,6 +10,7 @@ export interface NameOwner {
   readonly service?: string | undefined;
   /** The name of the service within its project, if that is another. */
   readonly plainName?: string | undefined;
+  readonly hostname?: string | undefined;
   /** The names that it shares with no other project. */
   readonly ownership?: Ownership | undefined;
   /** When it has ended, if the share no longer has it. */

@@ -40,8 +40,8 @@ export function ownedNamesOf(endpoint: NamedEndpoint): OwnedNames {
   return owned.getOrInsertComputed(endpoint, () => {
     const { name, aliases, service } = givenNames(endpoint);
     const ownership = ownershipOfItem(endpoint);
-    const { plainName } = endpoint;
-    return { name, aliases, service, project: ownership?.project, plainName, ownership };
+    const { plainName, hostname } = endpoint;
+    return { name, aliases, service, project: ownership?.project, plainName, hostname, ownership };
   });
 }
 

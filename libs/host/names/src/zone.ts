@@ -310,7 +310,7 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const owner = this.#ownerOf(name);
     if (owner !== undefined) return { others: addressesOf(owner) };
     const service = this.#virtual.get(name);
-    if (service !== undefined) {
+    if (service !== undefined && !this.#isAbsentMember(name)) {
       const others = service.addresses.map((text) => address(text));
       if (service.serving.length > 0) return { others };
       return { others, idle: this.#isTaken(service.name) ? 'unready' : 'vacant' };
@@ -320,6 +320,16 @@ export class Zone<Endpoint extends NamedEndpoint = NamedEndpoint> {
     const others =
       tasks?.serving.map((text) => address(text)) ?? this.#named(name)?.flatMap(addressesOf);
     return others && { others, idle: others.length === 0 ? 'unready' : undefined };
+  }
+
+  /**
+   * Whether the name is the hostname of containers that do not run. It will resolve to the one that
+   * starts, so the service's address would give its peers a second address for the same member.
+   */
+  #isAbsentMember(name: string): boolean {
+    if (this.#bearersOf(name).some(({ unready }) => unready !== 'stopped')) return false;
+    const owners = [...this.#allWith(name), ...this.stopped.ownersOf(name)];
+    return owners.length > 0 && owners.every(({ hostname }) => hostname === name);
   }
 
   #named(name: string): readonly Endpoint[] | undefined {
