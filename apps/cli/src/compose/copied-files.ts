@@ -1,4 +1,4 @@
-// The files of this machine that the hosts get: those that git tracks, and those that Compose reads.
+// The local files that the hosts get: those that git tracks, and those that Compose reads.
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';

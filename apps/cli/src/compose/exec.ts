@@ -78,7 +78,7 @@ export async function exec(
   });
 }
 
-/** It uses the files and the image of the last `up`, and so changes nothing for other containers. */
+/** It uses the files and the image of the last `up`, so it changes no other container. */
 export async function run(
   out: Output,
   name: string,

@@ -31,7 +31,7 @@ export interface Project {
 
 /** The files are read in a temporary folder below this one, which only root can open. */
 export const runFolder = '/run/skein-compose';
-/** Folders above the project, so that a path such as `../shared` can be told from an absolute one. */
+/** Folders above the project, so that a path like `../shared` can be told from an absolute one. */
 const parents = 'a/b/c/d/e/f';
 const maxNamed = 20;
 

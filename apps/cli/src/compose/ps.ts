@@ -44,7 +44,7 @@ export function containerRows(
     });
 }
 
-/** A command that only reads goes on without them, and ends with the exit code for `unavailable`. */
+/** A command that only reads goes on without them, and ends with the exit code `unavailable`. */
 export function warnOfUnreached(out: Output, { failed }: Logins): string[] {
   for (const { error } of failed) warn(out, error.message);
   if (failed.length > 0) process.exitCode = errorCodes.unavailable.exit;

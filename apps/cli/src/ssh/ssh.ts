@@ -131,7 +131,7 @@ export class Ssh {
     return { input: ssh.stdin, output: afterGreeting(ssh.stdout), errors: ssh.stderr, exitCode };
   }
 
-  /** Gives the user's terminal to a script, and returns its exit code. There sudo asks by itself. */
+  /** Gives the user's terminal to a script, in which sudo asks by itself. Returns the exit code. */
   atTerminal(lines: string): Promise<number> {
     const command = `${this.#sudo && 'sudo'} ${inAnyShell(`${environment}\n${lines}`)}`;
     const options = ['ControlMaster=no', 'RequestTTY=force', 'LogLevel=error'];
