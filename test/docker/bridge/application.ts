@@ -129,8 +129,9 @@ export class Application {
       pay_api: {
         ...aliased('Pay.Internal'),
         container_name: `${name}-Pay`,
-        // Its one-off container with aliases runs on another host.
-        labels: { 'skein.hosts': '*' },
+        // Its one-off container with aliases runs on another host. A list of both hosts would
+        // give it a service address, which that container alone must not do.
+        labels: { 'skein.hosts': 'trusted:pay=yes' },
         expose: ['80'],
       },
       kafka: {

@@ -81,6 +81,8 @@ export function describeBridgeComparison(stack: () => DockerStack): void {
       });
       inSkein = new Application({ ...common, name: 'spread', engines, network });
       await startOutsideServer(stack(), folder);
+      for (const host of ['h1', 'h2'])
+        await stack().stack.skein(`host update ${host} --label pay=yes`);
       await h3.run('run', '-d', '--name=on-host', '--network=host', imageName, ...hostServer);
       await h3.run('network', 'create', onBridge.otherNetwork);
       await stack().network(inSkein.otherNetwork, '10.77.0.0/24');
