@@ -15,7 +15,7 @@ for (const app of readdirSync(`${root}apps`)) {
   if (existsSync(main)) entryPoints[app] = main;
 }
 // The worker threads of the Raft log, the history and netlink; the supervisor of a local cluster and its proxy to the outside; the proxy that holds Docker's
-// plugin calls while the agent restarts; the DNS resolver and the socket for proxies, which outlive the agent too.
+// plugin calls while the agent restarts; the DNS resolver, the relay over TCP and the socket for proxies, which outlive the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
 entryPoints['start-worker'] = `${root}libs/host/runtimes/src/docker/bridge/start-worker.ts`;
@@ -24,6 +24,7 @@ entryPoints['local-supervisor'] = `${root}libs/local-cluster/src/supervisor-main
 entryPoints['plugin-proxy'] = `${root}libs/host/runtimes/src/docker/plugin-proxy-main.ts`;
 entryPoints['rootless-call'] = `${root}libs/host/runtimes/src/rootless/call-main.ts`;
 entryPoints['resolver'] = `${root}libs/host/resolver/src/resolver-main.ts`;
+entryPoints['tcp-relay'] = `${root}libs/host/tcp-relay/src/relay-main.ts`;
 entryPoints['discovery'] = `${root}libs/host/discovery/src/discovery-main.ts`;
 entryPoints['local-outside-proxy'] = `${root}libs/local-cluster/src/outside-proxy-main.ts`;
 // The combined layout of a manager, with and without consensus.

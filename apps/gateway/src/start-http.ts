@@ -12,8 +12,10 @@ import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fa
 import { readKeyPair } from '@skein/machine';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { nestLogger, type ServiceLogger } from '@skein/service-boot';
+import { EnrolmentFile } from './access/enrolment-file';
 import type { GatewayConfig } from './gateway.config';
 import { HttpHooks } from './http/http-hooks';
+import { serveRelay } from './http/relay';
 import { sendProblem, toSkeinError } from './errors/problem';
 import {
   answerUnreadable,
@@ -26,6 +28,7 @@ import { bodyLimitBytes } from './routes/route';
 
 /** Shorter than `stopLimitMs`, so that the answers can still be stored. */
 const closeGraceMs = 3_500;
+const listenAgainMs = 2_000;
 const requestIdPattern = /^[A-Za-z0-9._:-]{1,64}$/;
 
 type ListenConfig = Pick<GatewayConfig, 'httpAddress' | 'httpPort' | 'httpFd'>;
@@ -37,7 +40,7 @@ export interface RunningGateway {
 
 export async function startHttp(
   module: DynamicModule,
-  config: ListenConfig & Pick<GatewayConfig, 'tlsCert' | 'tlsKey'>,
+  config: ListenConfig & Pick<GatewayConfig, 'tlsCert' | 'tlsKey' | 'tunnelPort'>,
   logger: ServiceLogger,
 ): Promise<RunningGateway> {
   const adapter = new FastifyAdapter({
@@ -72,30 +75,49 @@ export async function startHttp(
   refuseExpectations(server);
   if (server instanceof TlsServer) refusePlainHttp(server);
   const [host = '', ...others] = config.httpAddress.split(',').map((each) => each.trim());
-  const { httpFd: fd, httpPort } = config;
+  const { httpFd: fd, httpPort, tunnelPort } = config;
+  const closeRelay = serveRelay(server, application.get(EnrolmentFile), {
+    address: host,
+    tunnelPort,
+  });
   await once(server.listen(fd === undefined ? { host, port: httpPort } : { fd }), 'listening');
-  const further = fd === undefined ? await listenAlso(server, others) : [];
+  const further = fd === undefined ? await listenAlso(server, others, logger) : [];
   for (const each of [server, ...further]) {
-    each.on('error', ({ message }) =>
-      logger.error({ error: message }, 'failed to accept a connection'),
-    );
+    each.on('error', ({ message, syscall }: NodeJS.ErrnoException) => {
+      if (syscall !== 'listen') logger.error({ error: message }, 'failed to accept a connection');
+    });
   }
   logger.info({ address: server.address() }, 'listening');
   const close = (): Promise<void> => {
+    closeRelay();
     for (const each of further) each.close();
     return closeGently(server, application);
   };
   return { server, close };
 }
 
-/** A server has one address. Listeners on further ones pass their connections to it. */
-async function listenAlso(server: Server, hosts: readonly string[]): Promise<Listener[]> {
+/**
+ * A server has one address. Listeners on further ones pass their connections to it. An address of
+ * IPv6 may come late after a boot, or go for good, and must not keep the gateway from starting.
+ */
+async function listenAlso(
+  server: Server,
+  hosts: readonly string[],
+  logger: ServiceLogger,
+): Promise<Listener[]> {
   const { port } = server.address() as AddressInfo;
   const listeners: Listener[] = [];
   for (const host of hosts) {
     const listener = createServer({ noDelay: true }, (socket) => server.emit('connection', socket));
-    await once(listener.listen({ host, port }), 'listening');
     listeners.push(listener);
+    try {
+      await once(listener.listen({ host, port }), 'listening');
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code !== 'EADDRNOTAVAIL') throw thrown;
+      logger.warn({ address: host }, 'waiting for an address of the gateway');
+      const again = setInterval(() => listener.listen({ host, port }), listenAgainMs).unref();
+      for (const event of ['listening', 'close']) listener.on(event, () => clearInterval(again));
+    }
   }
   return listeners;
 }

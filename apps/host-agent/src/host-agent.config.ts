@@ -1,9 +1,9 @@
 // Settings of the agent, read from environment variables: `hostId` is SKEIN_HOST_ID.
 
-import { idSchema, nameSchema } from '@skein/contracts';
+import { idSchema, managerAddressSchema, nameSchema } from '@skein/contracts';
 import { readOwnFile } from '@skein/machine';
 import { parseAddress } from '@skein/ip';
-import { commaList, oneOf, wholeNumber } from '@skein/service-boot';
+import { commaList, jsonText, oneOf, wholeNumber } from '@skein/service-boot';
 import { defaultTunnelPort } from '@skein/share';
 import * as z from 'zod';
 import { isGossipKey } from './membership/gossip-keys';
@@ -26,6 +26,16 @@ export const hostAgentConfigSchema = z.object({
     .toLowerCase()
     .refine((text) => text === 'auto' || parseAddress(text).ok, 'expected auto or an IP address')
     .optional(),
+  /** Talks to all other hosts through the tunnel, also in its own network. */
+  tunnelOnly: z.stringbool().default(false),
+  /** The port of the managers' gateways. With it, a worker falls back to their relays over TCP. */
+  gatewayPort: wholeNumber({ min: 1, max: 65_535 }).optional(),
+  /** JSON: the managers with all their addresses, until the cluster has told them. */
+  managers: jsonText().pipe(z.array(managerAddressSchema)).default([]),
+  /** URL of a proxy, through which the relays over TCP are tried last. */
+  httpsProxy: z.url({ protocol: /^https?$/ }).optional(),
+  /** Comma-separated `address:port` of this manager's gateway. Port 443 of each leads there while it is free. */
+  httpsTargets: commaList().pipe(z.array(z.string().regex(/^([\d.]+|\[[\da-f:]+\]):\d+$/))),
   gossipPort: wholeNumber({ min: 1, max: 65_535 }).default(7_946),
   gossipPreset: oneOf(['lan', 'wan', 'local']).default('lan'),
   /** Comma-separated keys, each base64 of 16, 24 or 32 bytes. The first encrypts gossip, all decrypt it. Empty: no encryption. */

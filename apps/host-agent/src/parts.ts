@@ -23,6 +23,7 @@ import { membershipPart } from './membership/part';
 import { namesPart } from './names/part';
 import { LateMessenger } from './nats/late-messenger';
 import { natsPart } from './nats/part';
+import { RemoteManagers } from './nats/remote-managers';
 import { netlinkPart } from './netlink/part';
 import { probesPart } from './probes/part';
 import { problemsPart } from './problems/part';
@@ -55,11 +56,13 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   const { files, unsaved } = add(filesPart(config, logger));
   const { kernel, watch } = add(netlinkPart(config, files, logger));
   const { underlay } = add(underlayPart(config, kernel, mailbox, logger));
-  const state = loadState(config, { files, kernel, underlay, mailbox, messenger, logger });
+  const remote = RemoteManagers.of(config, logger);
+  const local = { files, kernel, underlay, mailbox, messenger, logger };
+  const state = loadState(config, { ...local, tcpRelay: remote });
   const { openBridges } = add(uplinkPart(config, state));
 
   // The other hosts.
-  add(upkeepPart(config, state, unsaved));
+  add(upkeepPart(config, state, unsaved, remote));
   const { prober } = add(probesPart(state, kernel, underlay));
   const { egress, source: egressSource } = add(egressPart(state, kernel));
   const { gossip, gossipPort, swarm, sealing } = add(
@@ -99,6 +102,6 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   add(statusPart(config, agent, { kernel, gossip, prober, problemWatch, edge, docker }));
 
   // The host registers when all other parts have had NATS.
-  add(natsPart(config, agent, messenger));
-  return { parts, agent, underlay, unsaved };
+  add(natsPart(config, agent, messenger, remote));
+  return { parts, agent, underlay, unsaved, remote };
 }

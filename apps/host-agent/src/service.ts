@@ -15,14 +15,14 @@ export const hostAgent = service({
   instanceId: (config) => config.hostId,
   runsWithoutNats: true,
   prepare: async (config, logger, atStop) => {
-    const { parts, agent, underlay, unsaved } = buildParts(config, logger);
+    const { parts, agent, underlay, unsaved, remote } = buildParts(config, logger);
     const host = new HostAgent(parts);
     atStop(() => host.stop());
     // First, so that a Docker engine that starts after this unit always finds its plugin.
     await host.open();
     await tellSystemd(logger);
     host.start();
-    return { host, agent, underlay, unsaved, started: host.started };
+    return { host, agent, underlay, unsaved, remote, started: host.started };
   },
   identify,
   isWell: ({ underlay }) => underlay.faults.length === 0,

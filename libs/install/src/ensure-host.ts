@@ -34,6 +34,7 @@ import { natsAddress } from './units';
 /** These settings are read only at the start. A running process does not need their new values, so it is not restarted for them. */
 const startSettings = [
   'SKEIN_NATS_URL',
+  'SKEIN_MANAGERS',
   'SKEIN_VOTERS',
   'SKEIN_JOIN',
   'SKEIN_JOIN_TOKEN',

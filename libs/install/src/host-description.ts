@@ -24,6 +24,14 @@ export const hostDescriptionSchema = z.object({
   publicAddress: z.string().optional(),
   /** Other hosts reach it by this name while it is a manager. */
   dnsName: z.string().optional(),
+  /** Further addresses of this machine, or names, at which hosts find its gateway while it is a manager. */
+  otherAddresses: z.array(z.string()).optional(),
+  /** While it is a manager, its gateway also answers on port 443, unless a program has that. */
+  uses443: z.literal(true).optional(),
+  /** It talks to all other hosts through the tunnel, also in its own network. */
+  isTunnelOnly: z.literal(true).optional(),
+  /** The URL of the proxy through which it has joined. */
+  httpsProxy: z.string().optional(),
   role: z.enum(['manager', 'worker']),
   clusterId: z.string(),
   managers: z.array(managerAddressSchema).min(1),
@@ -81,7 +89,7 @@ export const hostAndPort = (address: string, port: number): string =>
 
 type Place = Pick<
   HostDescription,
-  'hostId' | 'address' | 'managers' | 'isBehindNat' | 'publicAddress' | 'dnsName'
+  'hostId' | 'address' | 'managers' | 'isBehindNat' | 'publicAddress' | 'dnsName' | 'otherAddresses'
 >;
 
 /** Of a manager behind NAT. */
@@ -96,10 +104,29 @@ export function publicAddressOf(host: Place): string | undefined {
 export const listedAddressOf = (host: Place): string =>
   host.dnsName ?? publicAddressOf(host) ?? host.address;
 
+/** Returns this manager's entry in the list. Its address still serves if its name does not. */
+export function ownEntryOf(host: Place): Manager {
+  const address = listedAddressOf(host);
+  const all = new Set([publicAddressOf(host) ?? host.address, ...(host.otherAddresses ?? [])]);
+  const otherAddresses = [...all].filter((other) => other !== address);
+  return { id: host.hostId, address, ...(otherAddresses.length > 0 && { otherAddresses }) };
+}
+
+/** Leaves out what only the cluster's list has. */
+export const entryOf = ({ id, address, otherAddresses }: Manager): Manager => ({
+  id,
+  address,
+  ...(otherAddresses && { otherAddresses }),
+});
+
+/** Whether a router or a firewall may keep this host from the managers' ports, apart from one for TLS. */
+export const isRemoteWorker = (host: HostDescription): boolean =>
+  host.role === 'worker' && (host.isBehindNat ?? host.isWide ?? host.isTunnelOnly) === true;
+
 /** With the host's own entry in `managers` as it must be. */
 export function withOwnEntry(host: HostDescription): HostDescription {
   const publicAddress = publicAddressOf(host);
-  const own = { id: host.hostId, address: listedAddressOf(host) };
+  const own = ownEntryOf(host);
   const managers = host.managers.map((each) => (each.id === own.id ? own : each));
   return { ...host, ...(publicAddress !== undefined && { publicAddress }), managers };
 }
@@ -109,6 +136,7 @@ export const certifiedAs = (host: Place) => ({
   address: host.address,
   publicAddress: publicAddressOf(host),
   dnsName: host.dnsName,
+  otherAddresses: host.otherAddresses,
 });
 
 /** A manager reaches its own server without its NAT, and without DNS. */

@@ -1,5 +1,6 @@
 // The files in /etc/skein of a host that `skein init` or `skein join` has set up. Pure.
 
+import { isIP } from 'node:net';
 import type { CertificateAndKey } from '@skein/authority';
 import type { Enrolment } from '@skein/contracts';
 import { agentSettings, authorityPath } from './agent-files';
@@ -8,13 +9,14 @@ import {
   combinesConsensus,
   descriptionName,
   hostAndPort,
+  isRemoteWorker,
   layoutOf,
   natsUrlsOf,
   publicAddressOf,
   type HostDescription,
 } from './host-description';
 import { joinTokenOf, managerFiles, signedNames, type Files } from './manager-files';
-import { settingsFile } from './settings';
+import { settingsFile, type Settings } from './settings';
 
 export interface HostSetup {
   readonly host: HostDescription;
@@ -42,6 +44,13 @@ export const managerOnlyNames = [
   ...managerMarks,
 ];
 
+/** What a host needs to reach the managers' relays over TCP. */
+export const relayAccessOf = ({ host, access }: HostSetup) => ({
+  gatewayPort: host.ports.gateway,
+  gossipKey: access.gossipKeys[0],
+  proxy: host.httpsProxy,
+});
+
 /** `existing`: the file as it is. Settings that an operator has added to it stay. */
 export const textOf = (content: Files[string], existing?: string): string =>
   typeof content === 'string' ? content : settingsFile(content, existing);
@@ -63,11 +72,32 @@ export function hostFiles({ host, access, manager }: HostSetup): Files {
       SKEIN_VXLAN_PORT: String(ports.vxlan),
       ...(host.tunnelPort && { SKEIN_TUNNEL_PORT: String(host.tunnelPort) }),
       ...(host.isBehindNat && { SKEIN_PUBLIC_ADDRESS: publicAddressOf(host) ?? 'auto' }),
+      ...pathSettings(host),
       SKEIN_GOSSIP_KEYS: access.gossipKeys.join(',') || undefined,
       SKEIN_JOIN_TOKEN: joinSecret && joinTokenOf(joinSecret, hostId).text,
     },
     // Last: a host that has it has all other files.
     [descriptionName]: json(host),
+  };
+}
+
+/** The names among a manager's other addresses lead to one of these, or to a proxy. */
+const gatewayAddressesOf = ({ address, otherAddresses = [] }: HostDescription): string[] => [
+  address,
+  ...otherAddresses.filter((other) => isIP(other) !== 0),
+];
+
+/** The agent's settings for routers and firewalls that let little through. */
+function pathSettings(host: HostDescription): Settings {
+  const { ports, managers, role, uses443, isTunnelOnly, httpsProxy } = host;
+  const isRemote = isRemoteWorker(host);
+  const targets = gatewayAddressesOf(host).map((address) => hostAndPort(address, ports.gateway));
+  return {
+    SKEIN_GATEWAY_PORT: isRemote ? String(ports.gateway) : undefined,
+    SKEIN_MANAGERS: isRemote ? JSON.stringify(managers) : undefined,
+    ...(httpsProxy !== undefined && { SKEIN_HTTPS_PROXY: httpsProxy }),
+    SKEIN_TUNNEL_ONLY: isTunnelOnly && 'true',
+    SKEIN_HTTPS_TARGETS: uses443 && role === 'manager' ? targets.join() : undefined,
   };
 }
 
@@ -86,7 +116,8 @@ function serviceFiles(
     ...(store === undefined ? {} : { 'store.env': { SKEIN_STORE: store } }),
     'gateway.env': {
       ...files['gateway.env'],
-      SKEIN_HTTP_ADDRESS: `${address},127.0.0.1`,
+      SKEIN_HTTP_ADDRESS: [...gatewayAddressesOf(host), '127.0.0.1'].join(),
+      ...(host.tunnelPort && { SKEIN_TUNNEL_PORT: String(host.tunnelPort) }),
       SKEIN_HTTP_PORT: String(ports.gateway),
       SKEIN_TLS_CERT: 'gateway.pem',
       SKEIN_TLS_KEY: 'gateway.key',

@@ -12,8 +12,8 @@ interface Certified extends Manager {
   readonly dnsName?: string | undefined;
 }
 
-const addressesOf = ({ address, publicAddress, dnsName }: Certified): string[] =>
-  [address, publicAddress ?? [], dnsName ?? []].flat();
+const addressesOf = ({ address, publicAddress, dnsName, otherAddresses }: Certified): string[] =>
+  [address, publicAddress ?? [], dnsName ?? [], otherAddresses ?? []].flat();
 
 /** For NATS and the gateway of a manager. With the whole chain, since a host that joins knows only the fingerprint of the root. */
 export async function managerCertificate(

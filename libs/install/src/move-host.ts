@@ -17,7 +17,7 @@ import {
   certifiedAs,
   configFolder,
   descriptionName,
-  listedAddressOf,
+  ownEntryOf,
   publicAddressOf,
   withOwnEntry,
   type HostDescription,
@@ -35,6 +35,10 @@ export interface Move {
   readonly publicAddress?: string | undefined;
   /** False removes the DNS name. */
   readonly dnsName?: string | false | undefined;
+  /** Replaces all that it has. */
+  readonly otherAddresses?: readonly string[] | undefined;
+  readonly uses443?: boolean | undefined;
+  readonly isTunnelOnly?: boolean | undefined;
   /** Other managers that have moved at the same time. Without a quorum, the cluster cannot tell their addresses. */
   readonly managers?: readonly Manager[] | undefined;
 }
@@ -43,10 +47,18 @@ const placed = <Entry extends Manager>(all: readonly Entry[], moved: readonly Ma
   all.map((each): Entry => ({ ...each, ...moved.find(({ id }) => id === each.id) }));
 
 export function movedTo(host: HostDescription, move: Move): HostDescription {
-  const { dnsName: name, ...rest } = host;
-  const { address = host.address, dnsName = name } = move;
-  const managers = placed(host.managers, move.managers);
-  const moved = { ...rest, address, managers, ...(dnsName && { dnsName }) };
+  const { dnsName: _1, otherAddresses: _2, uses443: _3, isTunnelOnly: _4, ...rest } = host;
+  const { address = host.address, dnsName = host.dnsName, uses443 = host.uses443 } = move;
+  const { otherAddresses = host.otherAddresses ?? [], isTunnelOnly = host.isTunnelOnly } = move;
+  const moved: HostDescription = {
+    ...rest,
+    address,
+    managers: placed(host.managers, move.managers),
+    ...(dnsName && { dnsName }),
+    ...(otherAddresses.length > 0 && { otherAddresses: [...otherAddresses] }),
+    ...(uses443 && { uses443 }),
+    ...(isTunnelOnly && { isTunnelOnly }),
+  };
   if (host.role === 'worker') return moved;
   const { isBehindNat: _, publicAddress: __, ...direct } = moved;
   const { publicAddress = publicAddressOf(host) ?? address } = move;
@@ -93,7 +105,8 @@ function tellAgent(host: HostDescription, machine: Machine): void {
   if (!existsSync(listPath)) return;
   const list = managerListSchema.parse(readJson(listPath));
   put(upkeepFiles.list, { ...list, managers: placed(list.managers, host.managers) });
-  const result: UpkeepResult = { revision: 0, isDone: false, address: listedAddressOf(host) };
+  const { id: _, ...addresses } = ownEntryOf(host);
+  const result: UpkeepResult = { revision: 0, isDone: false, ...addresses };
   put(upkeepFiles.result, result);
 }
 

@@ -1,7 +1,7 @@
 // The first manager of a cluster that `skein init --restore` brings back on a bare machine.
 
 import { keys, type ManagerEntry, type ManagerList, type Operation } from '@skein/contracts';
-import { certifiedAs, listedAddressOf, type HostDescription } from './host-description';
+import { certifiedAs, entryOf, ownEntryOf, type HostDescription } from './host-description';
 import type { HostSetup } from './host-files';
 import { managerCertificate } from './manager-certificate';
 import { joinTokenOf } from './manager-files';
@@ -46,17 +46,12 @@ export async function restoredHost(
       restoredFrom,
       ...(layout && { layout }),
       voters: [hostId],
-      managers: [{ id: hostId, address }, ...routed.map(({ id, address }) => ({ id, address }))],
+      managers: [{ id: hostId, address }, ...routed.map(entryOf)],
     },
     { ...move, dnsName: move.dnsName ?? false },
   );
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), nowMs);
-  const own: ManagerEntry = {
-    id: hostId,
-    address: listedAddressOf(host),
-    state: 'active',
-    layout: host.layout,
-  };
+  const own: ManagerEntry = { ...ownEntryOf(host), state: 'active', layout: host.layout };
   const value = JSON.stringify({ managers: [own, ...others], rollout, removed });
   const token = joinTokenOf(secrets.keys.joinToken.secret, hostId).configured;
   return {

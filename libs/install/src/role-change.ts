@@ -1,7 +1,7 @@
 // What a host must be according to the cluster's list of managers. Pure.
 
 import type { ManagerEntry } from '@skein/contracts';
-import { withOwnEntry, type HostDescription } from './host-description';
+import { entryOf, withOwnEntry, type HostDescription } from './host-description';
 
 export function describedBy(host: HostDescription, list: readonly ManagerEntry[]): HostDescription {
   // Its agent has not reached the cluster yet.
@@ -18,7 +18,7 @@ export function describedBy(host: HostDescription, list: readonly ManagerEntry[]
   // NATS keeps its route to a manager that leaves until the services there have stopped.
   const managers = list
     .filter((each) => (each === own ? role === 'manager' : each.state !== 'joining'))
-    .map(({ id, address }) => ({ id, address }));
+    .map(entryOf);
   const { voters, isVoter: _, publicAddress, layout: current, isConsensusApart, ...rest } = host;
   const layout = own?.layout ?? current;
   // From the start of a promotion, so that this manager has restarted before the other one votes.

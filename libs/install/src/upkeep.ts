@@ -16,7 +16,7 @@ import { stateDir } from './agent-files';
 import { backupFolder, keepBackups, newestBackupMs } from './backup-folder';
 import { rootKeysName } from './cluster-keys';
 import { changeManager, readAgentSettings, readSetup } from './ensure-host';
-import { configFolder, layoutOf, listedAddressOf, type HostDescription } from './host-description';
+import { configFolder, layoutOf, ownEntryOf, type HostDescription } from './host-description';
 import { thisMachine, type Machine } from './machine';
 import { finishSettingAside, rejoinStore, replacedFolder } from './manager-store';
 import { matchRole, type ManagerNeeds } from './match-role';
@@ -71,13 +71,14 @@ export async function runUpkeep(needs: UpkeepNeeds, machine = thisMachine): Prom
   return faults;
 }
 
-function loadedState(root: string): Pick<UpkeepResult, 'address' | 'layout' | 'generation'> {
+function loadedState(root: string): Partial<UpkeepResult> {
   const setup = readSetup(root);
   if (setup === undefined) return {};
   // Skein does not replace gossip keys that are in a file of the operator.
   const hasOwnKeys = readAgentSettings(root)['SKEIN_GOSSIP_KEYS_FILE'];
+  const { id: _, ...addresses } = ownEntryOf(setup.host);
   return {
-    ...(setup.manager && { address: listedAddressOf(setup.host), layout: layoutOf(setup.host) }),
+    ...(setup.manager && { ...addresses, layout: layoutOf(setup.host) }),
     ...(!hasOwnKeys && { generation: generationOf(setup) }),
   };
 }

@@ -68,7 +68,7 @@ for (const [unit, mark] of [
 ] as const)
   read[unit] = [mark, ...members[unit]!.flatMap((member) => read[member]!)];
 /** A running process follows the cluster instead. */
-const startOnly = /^SKEIN_(NATS_URL|VOTERS|JOIN|JOIN_TOKENS?)$/;
+const startOnly = /^SKEIN_(NATS_URL|MANAGERS|VOTERS|JOIN|JOIN_TOKENS?)$/;
 /** In memory if possible, since each write waits for the disk. */
 const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 const listenIn = (files: Record<string, string>) =>

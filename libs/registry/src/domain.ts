@@ -31,7 +31,7 @@ import { DownSightings } from './hosts/down-sightings';
 import { FenceReclaim } from './hosts/fence-reclaim';
 import { HeartbeatPace, type HeartbeatPaceOptions } from './hosts/heartbeat-pace';
 import { defaultHostLeaseMs } from './hosts/host-lease';
-import { HostSites } from './hosts/host-sites';
+import { HostSites, type HostSitesOptions } from './hosts/host-sites';
 import { HostRegistry, type Admit, type HostRegistryOptions } from './hosts/host-registry';
 import { HostRemoval, type HostRemovalOptions } from './hosts/host-removal';
 import { HostRelease } from './hosts/host-release';
@@ -94,7 +94,8 @@ export interface DomainOptions {
   readonly ids: IdGenerator;
   readonly managers?: HostRemovalOptions['managers'] &
     HeartbeatPaceOptions['managers'] &
-    HostRegistryOptions['managers'];
+    HostRegistryOptions['managers'] &
+    HostSitesOptions['managers'];
   readonly admit?: Admit | undefined;
   readonly demandDeclares?: DeclaredNetworksOptions['demandDeclares'];
   /** Whether this process is certainly the active registry now. Default: always. */
@@ -288,7 +289,7 @@ export function domainOf(options: DomainOptions, fence: Fence) {
     dnsRecords: new DnsRecords({ store, view, feeds, fence, time }),
     enrolments,
     publicHosts: new PublicHosts({ store, view, registry, messenger, time, logger }),
-    sites: new HostSites({ registry, view, time }),
+    sites: new HostSites({ registry, managers, view, time }),
     declaredNetworks,
     networkSettings: new NetworkSettings({ store, view, feeds }),
     networkUpdates: new NetworkUpdates({ view, feeds, enforcement, stages, spares, messenger }),

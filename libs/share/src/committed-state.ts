@@ -33,7 +33,7 @@ export class CommittedState<Of extends Facts = Facts> {
   readonly #kept = new Map<string, Of['endpoint']>();
   readonly #detached = new Map<string, Place>();
   readonly peers = new PeerShares((id) => this.host(id));
-  readonly #sites = new SitePeers(this.peers);
+  readonly sites = new SitePeers(this.peers);
   readonly #services = new ServiceShares({
     peers: this.peers,
     hostIds: () => this.#hosts.keys(),
@@ -314,7 +314,7 @@ export class CommittedState<Of extends Facts = Facts> {
     for (const networkId of this.#egress.networksNaming(id)) this.#left.networks.add(networkId);
     this.#services.hostChanged(id);
     this.peers.hostChanged(id, touched);
-    this.#sites.hostChanged(id, record, touched);
+    this.sites.hostChanged(id, record, touched);
     this.#left.hosts.add(id);
   }
 

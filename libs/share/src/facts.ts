@@ -13,6 +13,7 @@ import type { ServiceOptions } from './services/service-options';
 import type { Stamp } from './stamp';
 import type { StoredStage, TunnelFact } from './tunnel/tunnel';
 import type { EgressRoutes } from './uplink/egress-routes';
+import type { MeasuredPaths } from './tunnel/relays';
 
 export type AddressFamily = 'ipv4' | 'ipv6';
 
@@ -65,6 +66,12 @@ export interface HostFact {
   /** By slot: the port of its tunnel outside its NAT. Absent: the same as inside. */
   readonly publicPorts?: Readonly<Partial<Record<'0' | '1', number>>> | undefined;
   readonly publicPaths?: PublicPaths | undefined;
+  /** Behind NAT: the hosts with the same value and the same public address talk in clear. */
+  readonly site?: string | undefined;
+  /** The address by which the other hosts know it, if another host has its own. */
+  readonly standIn?: string | undefined;
+  readonly isTunnelOnly?: true | undefined;
+  readonly paths?: MeasuredPaths | undefined;
   readonly isRelay?: true | undefined;
   readonly isTrafficDrained?: true | undefined;
 }

@@ -23,7 +23,7 @@ import { sharedEncryption } from './tunnel/tunnel';
 import { hostnameOf } from './services/member-names';
 
 export function sharedHost(host: HostFact): SharedHost {
-  return { id: host.id, vtep: host.vtep, live: host.state === 'up' };
+  return { id: host.id, vtep: host.standIn ?? host.vtep, live: host.state === 'up' };
 }
 
 export function sharedNetwork(network: NetworkFact, hosts: readonly HostFact[]): SharedNetwork {

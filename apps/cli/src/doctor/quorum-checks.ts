@@ -1,13 +1,16 @@
 // The part of `skein doctor` that asks each manager by itself, so that it can name the missing ones while the cluster cannot answer.
 
 import { SkeinError } from '@skein/errors';
-import { hostAndPort, type HostDescription } from '@skein/install';
+import { hostAndPort, isRemoteWorker, readSetup, relayAccessOf } from '@skein/install';
+import type { HostDescription, Manager } from '@skein/install';
+import { ManagerPorts, openRelay } from '@skein/tcp-relay';
 import type { GatewayAddress } from '../client/address';
 import type { Api } from '../client/api';
 import { movedManagersHint } from '../machine/choices';
 import { failed, type Finding } from './finding';
 import { answersPing, hostOfUrl, probeGateway, probePort } from './probes';
 import type { GatewayState, PortState } from './probes';
+import { shortLimitMs } from './time-limits';
 import { listed } from '../output/texts';
 
 export interface ProbedManager {
@@ -47,8 +50,12 @@ export async function probeManagers(
     }
   };
   const probed = await Promise.all(
-    managers.map(async ({ id, address: listedAddress }) => {
-      const address = id === hostId ? host.address : listedAddress;
+    managers.map(async (manager): Promise<ProbedManager> => {
+      const { id } = manager;
+      const address = id === hostId ? host.address : manager.address;
+      const relayed = isRemoteWorker(host) ? await probeRelay(manager, ca) : undefined;
+      if (relayed !== undefined)
+        return { id, address, gateway: relayed, nats: { port: ports.nats, state: 'open' } };
       const [gateway, state, copy] = await Promise.all([
         probeGateway(`https://${hostAndPort(address, ports.gateway)}`, ca),
         probePort({ address, port: ports.nats, greets: true }),
@@ -65,6 +72,17 @@ export async function probeManagers(
   // If not even this host's own copy answers, the silence of the others says nothing about them.
   const isBlind = probed.some(({ id, isStoreSilent }) => id === hostId && isStoreSilent);
   return probed.map((each) => ({ ...each, isStoreSilent: each.isStoreSilent && !isBlind }));
+}
+
+/** Returns the state of a manager's gateway, if its relay over TCP leads this host to its NATS. */
+async function probeRelay(manager: Manager, ca: string): Promise<GatewayState | undefined> {
+  const access = relayAccessOf(readSetup()!);
+  const nats = await openRelay(manager, 'nats', access, AbortSignal.timeout(shortLimitMs)).catch(
+    () => undefined,
+  );
+  if (nats === undefined) return undefined;
+  nats.stream.destroy();
+  return probeGateway(`https://${await new ManagerPorts('gateway', access).placeOf(manager)}`, ca);
 }
 
 async function answersElsewhere(address: string, gossipPort: number): Promise<boolean> {

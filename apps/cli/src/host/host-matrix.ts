@@ -1,5 +1,6 @@
 // skein host matrix: which hosts reach each other over the overlay.
 
+import { listed } from '@skein/basics';
 import type { HostView, reachabilityContract, ReplyOf } from '@skein/contracts';
 import { brokenPath, textOf } from '@skein/problems';
 import { colors } from '@skein/cli-output';
@@ -32,6 +33,7 @@ export async function matrix({ api, out }: Session) {
   out.show(found, () => [
     out.table(heads, rows, 'no hosts; a host registers when its agent starts'),
     pairs.some(({ path }) => path) && colors.dim('in brackets: the time since the last handshake'),
+    ...reasonLines(found),
     ...faulty.map((pair) => textOf('path_broken', brokenPath(pair, hostOf))),
   ]);
 }
@@ -44,8 +46,18 @@ function cell(from: NamedHost, to: NamedHost, pair: Pair | undefined): string {
   return `${(colours[pair.state] ?? colors.red)(`${pair.state}${time}`)} ${pathText(pair)}`;
 }
 
-function pathText({ path, relay, handshakeAgoMs }: Pair): string {
+function pathText({ path, relay, overTcp, handshakeAgoMs }: Pair): string {
   if (path === undefined) return 'clear';
   const age = handshakeAgoMs === undefined ? 'never' : `${Math.round(handshakeAgoMs / 1_000)} s`;
-  return `${path === 'relayed' ? `relayed by ${relay}` : path} (${age})`;
+  return `${path === 'relayed' ? `relayed by ${relay}` : path}${overTcp ? ' over TCP' : ''} (${age})`;
+}
+
+/** Returns a line for each reason why pairs have no better path. */
+function reasonLines({ hosts, pairs }: Matrix): string[] {
+  const names = new Map(hosts.map(({ id, name }) => [id, name]));
+  const explained = pairs.filter(({ reason }) => reason !== undefined);
+  return [...Map.groupBy(explained, ({ reason }) => reason)].map(([reason, own]) => {
+    const texts = own.map(({ from, to }) => [names.get(from), names.get(to)].sort().join(' ↔ '));
+    return `${listed([...new Set(texts)].sort())}: ${reason}`;
+  });
 }

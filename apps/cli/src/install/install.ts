@@ -18,7 +18,8 @@ import { ensureContext } from './own-context';
 import { describePackage, packageSource, versionOfPackages } from './packages';
 import { demandDifferentNames, existingManager, needsInit, planFor, planLines } from './plan';
 import { destinationOf, Ssh } from '../ssh/ssh';
-import { pathsFrom, survey, type Machine, type Path } from './survey';
+import { pathsFrom, type Path } from './probes';
+import { survey, type Machine } from './survey';
 
 export interface InstallOptions {
   readonly package?: readonly string[];

@@ -3,7 +3,12 @@
 import { shellCommand } from '@skein/basics';
 import type { ClusterStatus, HostView, TestReport } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { backupFolder, hostDescriptionSchema, type HostDescription } from '@skein/install';
+import {
+  backupFolder,
+  hostDescriptionSchema,
+  ownEntryOf,
+  type HostDescription,
+} from '@skein/install';
 import { NotYet, poll, within } from '../client/poll';
 import { quorumMargin } from '../cluster/quorum';
 import type { Opening } from '../firewall/openings';
@@ -11,6 +16,8 @@ import { portsToOpen } from '../machine/ports';
 import type { Steps } from '../output/steps';
 import { installPackage, type Package } from './packages';
 import type { Plan } from './plan';
+import { connectsTo } from './probes';
+import type { ManagerPlace } from './reach';
 import type { Ssh } from '../ssh/ssh';
 import { unfinishedPath, type Machine } from './survey';
 
@@ -53,9 +60,13 @@ export class Installation {
     if ((init ?? joins[0] ?? promotions[0]) === undefined) return;
     await this.#lead.run(`mkdir -p /etc/skein; umask 077; touch ${unfinishedPath}`);
     if (init !== undefined) await this.#step('creating the cluster', this.#init(init));
+    if (this.plan.newAddresses.length > 0) await this.#step('adding addresses', this.#offer());
+    const needsHttps = await this.#needsHttps();
+    if (needsHttps) await this.#useHttps([this.plan.lead, ...this.plan.otherManagers]);
     for (const machine of joins) await this.#step(`adding ${machine.name}`, this.#join(machine));
     for (const machine of promotions)
       await this.#step(`making ${machine.name} a manager`, this.#promote(machine));
+    if (needsHttps || this.plan.lead.host?.uses443) await this.#useHttps(promotions);
   }
 
   async test(): Promise<TestReport> {
@@ -143,9 +154,12 @@ export class Installation {
   }
 
   /** The recovery key is saved on the host, since this process may end before it has shown it. */
-  async #init({ address, publicAddress }: NonNullable<Plan['init']>): Promise<string> {
+  async #init({ address, publicAddress, dnsName }: ManagerPlace): Promise<string> {
     const { lead } = this.plan;
-    const outside = publicAddress === undefined ? [] : ['--public-address', publicAddress];
+    const outside = [
+      ...(publicAddress === undefined ? [] : ['--public-address', publicAddress]),
+      ...(dnsName === undefined ? [] : ['--dns-name', dnsName]),
+    ];
     const output = await this.#lead.run(
       shellCommand`result=$(skein init --json --address ${address} ${outside})
         echo "$result" | grep -o 'skein-recovery-[^"]*' >>${unfinishedPath} || true; echo "$result"`,
@@ -155,6 +169,33 @@ export class Installation {
     await this.#openFirewall(lead, []);
     this.#warn(lead, warnings);
     return `Created the cluster on ${lead.name}`;
+  }
+
+  async #offer(): Promise<string> {
+    const { lead, newAddresses } = this.plan;
+    const all = [...(lead.host?.otherAddresses ?? []), ...newAddresses];
+    await this.#lead.skein(['join', '--other-address', all.join()]);
+    return `Hosts reach ${lead.name} at ${newAddresses.join(', ')} too`;
+  }
+
+  /** Only now can it be measured, since the gateway runs and its firewall is open. */
+  async #needsHttps(): Promise<boolean> {
+    const { behindFirewall } = this.plan;
+    if (behindFirewall.length === 0) return false;
+    const lead = await descriptionOn(this.#lead);
+    const { address, otherAddresses = [] } = ownEntryOf(lead);
+    const reached = behindFirewall.map((machine) =>
+      connectsTo(this.needs.sshOf(machine), [address, ...otherAddresses], lead.ports.gateway),
+    );
+    return (await Promise.all(reached)).includes(false);
+  }
+
+  async #useHttps(managers: readonly Machine[]): Promise<void> {
+    for (const manager of managers) {
+      const done = () => `${manager.name} answers on port 443 too, while no program has it`;
+      const work = this.needs.sshOf(manager).skein(['join', '--use-443']);
+      await this.#step(`opening port 443 of ${manager.name}`, work.then(done));
+    }
   }
 
   async #join(machine: Machine): Promise<string> {

@@ -2,7 +2,8 @@ import { describe, expect, it } from '@jest/globals';
 import { defaultPorts, type HostDescription } from '@skein/install';
 import { planFor, planLines, type Situation } from './plan';
 import { destinationOf } from '../ssh/ssh';
-import type { Machine, Path } from './survey';
+import type { Answer, Path } from './probes';
+import type { Machine } from './survey';
 
 const version = '0.9.0';
 
@@ -15,6 +16,7 @@ function machine(name: string, address: string, more: Partial<Machine> = {}): Ma
     freeMib: 9_000,
     isUp: false,
     isUnfinished: false,
+    hasProxy: false,
     hasRuntime: true,
     hasFirewall: false,
     addresses: [{ device: 'eth0', address }],
@@ -37,19 +39,25 @@ function member(n: number, managerCount: number, more: Partial<Machine> = {}, cl
   return server(n, { host, version, isUp: true, ...more });
 }
 
-/** Nobody reaches an address in 192.168.0.0/16. */
-function pathsOf(machines: readonly Machine[]): Path[] {
+/** Undefined: as usual. */
+type Answers = (from: string, address: string) => Answer[] | undefined;
+
+/** Usually, nobody reaches an address in 192.168.0.0/16, and all others answer. */
+function pathsOf(machines: readonly Machine[], answers?: Answers): Path[] {
+  const usual = (address: string): Answer[] =>
+    address.startsWith('192.168.') ? [] : ['ssh', 'ping', 'gateway', 'https'];
   return machines.flatMap((from) =>
     machines.flatMap((to) =>
-      [to.addresses[0]!.address, ...(to.outsideAddress ? [to.outsideAddress] : [])].map(
-        (address) => ({
+      [...to.addresses.map(({ address }) => address), to.outsideAddress ?? []]
+        .flat()
+        .map((address) => ({
           from: from.name,
           to: to.name,
           address,
           source: from.addresses[0]!.address,
-          isOpen: !address.startsWith('192.168.'),
-        }),
-      ),
+          answers: answers?.(from.name, address) ?? usual(address),
+          isNamed: to.dnsName !== undefined && from.name !== 'stranger',
+        })),
     ),
   );
 }
@@ -112,6 +120,59 @@ describe('the plan', () => {
       /^Back .* h1, h2, h3$/,
     ],
   ])('%s', (_, machines, lines) => expect(linesFor(machines)).toMatch(lines));
+
+  const [ipv4, ipv6, ofHome] = ['192.88.99.1', '3fff:1::1', '3fff:2::2'];
+  const addresses = [ipv4, ipv6].map((address) => ({ device: 'eth0', address }));
+  const vps = machine('vps', ipv4, { addresses });
+  const named = { ...vps, dnsName: 'vps.example' };
+  const closedRouter: Answers = (_, to) => (to === ofHome ? ['ping', 'gateway'] : undefined);
+
+  it.each<[string, Machine[], Answers, RegExp]>([
+    [
+      'makes no manager of a home whose router answers for its address of IPv6',
+      [machine('home', ofHome), vps, machine('h2', '192.88.99.2')],
+      closedRouter,
+      /manager vps, at 192.88.99.1; Add home, which is behind NAT; Add h2$/,
+    ],
+    [
+      'gives the manager a second address for a home with only IPv6',
+      [vps, atHome, machine('six', ofHome)],
+      (from, to) => (to === ofHome || (from === 'six') === (to === ipv4) ? [] : undefined),
+      /at 192.88.99.1; Let hosts reach vps at 3fff:1::1 too; Add home/,
+    ],
+    [
+      'offers port 443 to a home that gets no other answer',
+      [vps, atHome],
+      (from) => (from === 'home' ? ['https'] : []),
+      /manager vps.*; If home can use only port 443/,
+    ],
+    [
+      'offers port 443 to a home with a proxy',
+      [vps, { ...atHome, hasProxy: true }],
+      () => [],
+      /manager vps.*; If home can use only port 443/,
+    ],
+    [
+      "takes a server that answers only at the gateway's port",
+      [atHome, vps],
+      (_, to) => (to === ipv4 ? ['gateway'] : []),
+      /manager vps, at 192.88.99.1; Add home, which is behind NAT$/,
+    ],
+    ['keeps the name of the server', [named, atHome], closedRouter, /at vps.example;/],
+    [
+      'takes no name that one machine does not know',
+      [named, machine('stranger', '192.168.1.3')],
+      closedRouter,
+      /at 192.88.99.1;/,
+    ],
+  ])('%s', (_, machines, answers, lines) => {
+    expect(linesFor(machines, { paths: pathsOf(machines, answers) })).toMatch(lines);
+  });
+
+  it('takes no public address that has not answered', () => {
+    const paths = pathsOf([vps, atHome], () => []);
+    expect(() => linesFor([vps, atHome], { paths })).toThrow('None of these hosts is reached');
+  });
 
   it('keeps one manager if the user says so', () => {
     expect(

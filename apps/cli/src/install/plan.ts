@@ -2,9 +2,10 @@
 
 import { compareVersions } from '@skein/basics';
 import { oldestSupported } from '@skein/contracts';
-import { crossesInternet } from '@skein/share';
 import { checkFailed } from '../machine/machine-checks';
-import type { Machine, Path } from './survey';
+import type { Path } from './probes';
+import { Reach, type ManagerPlace } from './reach';
+import type { Machine } from './survey';
 
 /** For the package and for what it unpacks to. */
 const neededMib = 500;
@@ -24,10 +25,16 @@ export interface Situation {
 export interface Plan {
   /** The manager that runs the commands for the cluster. */
   readonly lead: Machine;
+  /** The other machines that are managers already. */
+  readonly otherManagers: readonly Machine[];
   readonly installs: readonly Machine[];
   /** The managers come first. */
   readonly upgrades: readonly Machine[];
-  readonly init?: { readonly address: string; readonly publicAddress?: string | undefined };
+  readonly init?: ManagerPlace;
+  /** The addresses of the lead that some machine needs, and that it does not offer yet. */
+  readonly newAddresses: readonly string[];
+  /** These may reach the lead only at port 443. */
+  readonly behindFirewall: readonly Machine[];
   readonly joins: readonly Machine[];
   readonly promotions: readonly Machine[];
   readonly behindNat: readonly Machine[];
@@ -84,20 +91,12 @@ export function planFor(situation: Situation): Plan {
   // A worker that is not up may have been interrupted in its join.
   const joinsAgain = (machine: Machine) => !machine.isUp && !isManager(machine) && !upgrades[0];
 
-  const reaches = (from: Machine, to: Machine, address: string | undefined): boolean =>
-    from === to ||
-    paths.some((path) => path.isOpen && isPath(path, from, to) && path.address === address);
-  const allReach = (to: Machine, address: string | undefined): boolean =>
-    machines.every((from) => reaches(from, to, address));
-  const { lead, ...place } = manager
-    ? { lead: manager, address: manager.host!.address, publicAddress: manager.host!.publicAddress }
-    : firstManager(machines, allReach);
-  const leadAddress = place.publicAddress ?? place.address;
+  const reach = new Reach(machines, paths);
+  const { lead, place } = manager ? placeOf(manager) : reach.firstManager();
+  const offered = [place.publicAddress ?? place.address, ...(lead.host?.otherAddresses ?? [])];
+  const wayOf = (machine: Machine): Path | undefined => reach.wayTo(machine, lead, offered);
   const addressOf = (machine: Machine): string | undefined =>
-    machine === lead
-      ? place.address
-      : (machine.host?.address ??
-        paths.find((path) => isPath(path, machine, lead) && path.address === leadAddress)?.source);
+    machine === lead ? place.address : (machine.host?.address ?? wayOf(machine)?.source);
 
   const joins = machines.filter((other) => other !== lead && (!other.host || joinsAgain(other)));
   const isGrowing = lead.isUnfinished || joins.some(({ host }) => host === undefined);
@@ -112,7 +111,7 @@ export function planFor(situation: Situation): Plan {
   );
   const lacking = Math.max(0, wanted - managers.size);
   const fitting = machines.filter(
-    (other) => !managers.has(other.name) && allReach(other, addressOf(other)),
+    (other) => !managers.has(other.name) && reach.mayBeManager(other, addressOf(other)),
   );
   if (situation.managers !== undefined && fitting.length < lacking) {
     const message = `Too few hosts can be managers: ${namesOf([lead, ...fitting])}`;
@@ -121,46 +120,34 @@ export function planFor(situation: Situation): Plan {
   if (upgrades.length + joins.length > 0) demandFittingCluster(situation, lead);
   return {
     lead,
+    otherManagers: machines.filter((other) => other !== lead && isManager(other)),
     installs: outdated.filter(({ host }) => host === undefined),
     upgrades,
     ...(needsInit(manager, machines) && { init: place }),
+    newAddresses: [...new Set(joins.flatMap((other) => wayOf(other)?.address ?? []))].filter(
+      (address) => !offered.includes(address) && address !== place.address,
+    ),
+    behindFirewall: joins.filter((other) => {
+      const way = wayOf(other);
+      return way !== undefined && reach.mayNeedHttps(other, way);
+    }),
     joins,
     promotions: [
       ...(lead.isUnfinished ? halfPromoted : []),
       ...(fitting.length < lacking ? [] : fitting.slice(0, lacking)),
     ],
-    behindNat: joins.filter((other) => !reaches(lead, other, addressOf(other))),
+    behindNat: joins.filter(
+      (other) =>
+        !reach.mayBeManager(other, addressOf(other)) &&
+        !reach.isCertain(lead, other, addressOf(other)),
+    ),
     addressOf,
   };
 }
 
-const isPath = (path: Path, from: Machine, to: Machine): boolean =>
-  path.from === from.name && path.to === to.name;
-
-/** Prefers a machine that all others reach at an address of its own to one behind 1:1 NAT. */
-function firstManager(
-  machines: readonly Machine[],
-  allReach: (to: Machine, address: string) => boolean,
-): { lead: Machine; address: string; publicAddress?: string } {
-  const direct = machines.flatMap((lead) =>
-    lead.addresses
-      .filter(({ address }) => allReach(lead, address))
-      .map(({ address }) => ({ lead, address })),
-  );
-  const translated = machines.flatMap((lead) => {
-    const { addresses, outsideAddress: publicAddress } = lead;
-    if (!addresses[0] || !publicAddress || !allReach(lead, publicAddress)) return [];
-    return { lead, address: addresses[0].address, publicAddress };
-  });
-  // Hosts that are added later must find a single machine in a cloud.
-  const isAloneInCloud =
-    machines.length === 1 && translated.some(({ publicAddress }) => crossesInternet(publicAddress));
-  const [chosen] = isAloneInCloud ? translated : [...direct, ...translated];
-  if (chosen !== undefined) return chosen;
-  throw checkFailed(
-    `None of these hosts is reached by all the others: ${namesOf(machines)}`,
-    'Add a host with a public address. If they share a network, allow SSH or ping between them.',
-  );
+function placeOf(lead: Machine): { lead: Machine; place: ManagerPlace } {
+  const { address, publicAddress, dnsName } = lead.host!;
+  return { lead, place: { address, publicAddress, dnsName } };
 }
 
 function demandInstallable(machine: Machine, version: string): void {
@@ -202,6 +189,7 @@ function demandFittingCluster({ machines, hosts, version }: Situation, lead: Mac
 /** Returns a line for each step. */
 export function planLines(plan: Plan, version: string): string[] {
   const { lead, installs, upgrades, init, joins, promotions, behindNat } = plan;
+  const { newAddresses, behindFirewall } = plan;
   const setUp = new Set([...(init ? [lead] : []), ...joins, ...promotions]);
   const walled = [...setUp].filter(({ hasFirewall }) => hasFirewall);
   return [
@@ -209,7 +197,10 @@ export function planLines(plan: Plan, version: string): string[] {
     upgrades[0] && `Back the cluster up on ${lead.name}`,
     upgrades[0] && `Upgrade to ${version}, one host after the other: ${namesOf(upgrades)}`,
     init &&
-      `Create a cluster with the manager ${lead.name}, at ${init.publicAddress ?? init.address}`,
+      `Create a cluster with the manager ${lead.name}, at ${init.dnsName ?? init.publicAddress ?? init.address}`,
+    newAddresses[0] && `Let hosts reach ${lead.name} at ${newAddresses.join(', ')} too`,
+    behindFirewall[0] &&
+      `If ${namesOf(behindFirewall)} can use only port 443, let the managers answer there while no program has it`,
     walled[0] && `Open Skein's ports in the firewall of ${namesOf(walled)}`,
     ...joins.map(
       (host) => `Add ${host.name}${behindNat.includes(host) ? ', which is behind NAT' : ''}`,

@@ -1,10 +1,11 @@
-// Finds out what the machines are, and which of them reach each other. It changes nothing.
+// Finds out what the machines are. It changes nothing.
 
 import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
+import { isIPv4 } from 'node:net';
+import { dnsNameSchema } from '@skein/contracts';
 import { hostDescriptionSchema, type HostDescription } from '@skein/install';
 import { crossesInternet } from '@skein/share';
-import { candidatesOf, hostIdOf, type OwnAddress } from '../machine/choices';
+import { candidatesOf, hostIdOf, isLocalDevice, type OwnAddress } from '../machine/choices';
 import { checkFailed } from '../machine/machine-checks';
 import { outputOf } from '../machine/programs';
 import type { Ssh } from '../ssh/ssh';
@@ -25,10 +26,14 @@ export interface Machine {
   readonly host?: HostDescription | undefined;
   readonly isUp: boolean;
   readonly isUnfinished: boolean;
-  /** The address at which ssh has logged in comes first. */
+  /** The one that it has or should get in the cluster comes first. */
   readonly addresses: readonly OwnAddress[];
   /** The address at which ssh has found it, if that is not one of its own. */
   readonly outsideAddress?: string | undefined;
+  /** The DNS name by which ssh has found it. */
+  readonly dnsName?: string | undefined;
+  /** It has HTTPS_PROXY. */
+  readonly hasProxy: boolean;
   readonly hasRuntime: boolean;
   readonly hasFirewall: boolean;
   readonly freeMib: number;
@@ -43,7 +48,8 @@ const factsScript = `set +e; exec 2>/dev/null
   echo node $(node --version)
   echo free $(df -Pm /var/tmp /usr /opt | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)
   echo keys $(cut -d ' ' -f 2 /etc/ssh/ssh_host_*_key.pub)
-  echo addresses $(ip -o address show scope global | awk '{ print $2 "/" $4 }')
+  echo addresses $(ip -o address show scope global | awk '!/temporary|deprecated/ { print $2 "/" $4 }')
+  [ -n "$https_proxy$HTTPS_PROXY" ] && echo proxy
   [ -d /run/systemd/system ] && echo systemd
   has apt-get && [ ! -e /opt/skein ] && echo apt
   dpkg-query -s skein | grep -qE '^Status: .*(half-|unpacked)' || echo version $(skein --version)
@@ -71,9 +77,7 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     const [device = '', address = ''] = item.split('/');
     return { device, address };
   });
-  const isFirst = ({ address }: OwnAddress) => Number(address === (host ?? login).address);
-  const candidates = own.filter((item) => isFirst(item) || candidatesOf(own).includes(item));
-  const found = await addressInConfiguration(destination);
+  const { name: dnsName, address: found } = await placeInConfiguration(destination);
   const isOutside = !own.some(({ address }) => address === found);
   const architecture = word('architecture') ?? '';
   return {
@@ -86,8 +90,10 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     host,
     isUp: facts.has('up'),
     isUnfinished: facts.has('unfinished'),
-    addresses: candidates.toSorted((one, other) => isFirst(other) - isFirst(one)),
+    addresses: usableAddresses(own, (host ?? login).address, host !== undefined),
     outsideAddress: host?.publicAddress ?? (isOutside ? found : undefined),
+    dnsName,
+    hasProxy: facts.has('proxy'),
     hasRuntime: facts.has('runtime'),
     hasFirewall: facts.has('firewall'),
     freeMib: Number(word('free')),
@@ -96,43 +102,28 @@ export async function survey(ssh: Ssh): Promise<Machine> {
   };
 }
 
-/** Undefined for a name that only a jump host knows, and for a tunnel. */
-async function addressInConfiguration(destination: string): Promise<string | undefined> {
+/** Returns the best first. More hosts reach a public address of IPv4 than one of IPv6. */
+function usableAddresses(own: readonly OwnAddress[], used: string, isFixed: boolean): OwnAddress[] {
+  const isPublic = ({ device, address }: OwnAddress): boolean =>
+    !isLocalDevice(device) && crossesInternet(address);
+  const publicIpv4 = own.filter((item) => isPublic(item) && isIPv4(item.address));
+  const publicIpv6 = own.filter((item) => isPublic(item) && !isIPv4(item.address));
+  const ordered = [
+    ...(isFixed || isIPv4(used) ? [] : publicIpv4),
+    ...own.filter(({ address }) => address === used),
+    ...candidatesOf(own),
+    ...publicIpv6.slice(0, 1),
+  ];
+  return [...new Set(ordered)];
+}
+
+/** Both are undefined for a name that only a jump host knows, and for a tunnel. */
+async function placeInConfiguration(
+  destination: string,
+): Promise<{ name?: string | undefined; address?: string }> {
   const settings = await outputOf('ssh', '-G', '--', destination);
-  const [, name = ''] = /^hostname (.*)$/m.exec(settings ?? '') ?? [];
+  const [, name = ''] = /^hostname (.*?)\.?$/m.exec(settings ?? '') ?? [];
   const found = await lookup(name, { order: 'ipv4first' }).catch(() => undefined);
-  return /^(127\.|::1$)/.test(found?.address ?? '') ? undefined : found?.address;
-}
-
-/** A path from one machine to an address of another. */
-export interface Path {
-  readonly from: string;
-  readonly to: string;
-  readonly address: string;
-  /** The address from which `from` sends. */
-  readonly source: string;
-  readonly isOpen: boolean;
-}
-
-/** The key tells two machines with one private address apart. A firewall may allow only a ping. */
-const probeScript = `probe() {
-  source=$(ip -o route get $2 | sed -n 's/.* src \\([^ ]*\\).*/\\1/p')
-  answer=$(ssh-keyscan -T 3 -p $3 $2 | awk '!/^#/ { print $3; exit }')
-  [ -n "$answer" ] || [ "$source" = $2 ] || ! ping -c 1 -W 1 $2 >/dev/null || answer=ping
-  [ -z "$source" ] || echo $1 $2 $source $answer
-} 2>/dev/null`;
-
-export async function pathsFrom(ssh: Ssh, from: Machine, all: readonly Machine[]): Promise<Path[]> {
-  const others = new Map(all.filter((other) => other !== from).map((to) => [to.name, to]));
-  const probes = [...others.values()].flatMap(({ name, addresses, outsideAddress = '', sshPort }) =>
-    [...addresses.map(({ address }) => address), outsideAddress]
-      .filter((address) => isIP(address) !== 0)
-      .map((address) => `probe ${name} ${address} ${Number(sshPort)} &`),
-  );
-  const output = await ssh.run(['set +e', probeScript, ...probes, 'wait'].join('\n'));
-  return (output.match(/.+/g) ?? []).map((line) => {
-    const [to = '', address = '', source = '', answer = ''] = line.split(' ');
-    const isAnswered = answer === 'ping' || others.get(to)!.sshKeys.includes(answer);
-    return { from: from.name, to, address, source, isOpen: isAnswered || crossesInternet(address) };
-  });
+  if (found === undefined || /^(127\.|::1$)/.test(found.address)) return {};
+  return { name: dnsNameSchema.safeParse(name).data, address: found.address };
 }

@@ -2,7 +2,7 @@
 
 import { hostname, networkInterfaces } from 'node:os';
 import { plainValue } from '@skein/basics';
-import { dnsNameSchema, nameSchema } from '@skein/contracts';
+import { dnsNameSchema, maxManagerAddresses, nameSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HostDescription } from '@skein/install';
 import { formatAddress, parseAddress } from '@skein/ip';
@@ -16,6 +16,10 @@ export interface HostOptions extends PortOptions {
   readonly address?: string;
   /** False: none. */
   readonly dnsName?: string | false;
+  /** False: none. */
+  readonly otherAddress?: readonly string[] | false;
+  readonly use443?: boolean;
+  readonly tunnelOnly?: boolean;
   readonly hostId?: string;
 }
 
@@ -104,6 +108,26 @@ export function givenDnsName(given: string): string {
   const name = plainValue(given).toLowerCase().replace(/\.$/, '');
   if (dnsNameSchema.safeParse(name).success && !/(^|\.)localhost$/.test(name)) return name;
   throw invalidField('dns-name', `'${given}' is not a name such as m1.example.com`);
+}
+
+/** Takes addresses of this machine, and DNS names. */
+export function givenOtherAddresses(given: readonly string[]): string[] {
+  const all = new Set(given.flatMap((text) => text.match(/[^\s,]+/g) ?? []).map(givenOtherAddress));
+  // The list of managers may have this one's first address too.
+  if (all.size < maxManagerAddresses) return [...all];
+  throw invalidField('other-address', `expected at most ${maxManagerAddresses - 1}`);
+}
+
+function givenOtherAddress(given: string): string {
+  const text = plainValue(given).toLowerCase();
+  const parsed = parseAddress(text.replace(/\/\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
+  const wanted = parsed.ok ? formatAddress(parsed.value) : text.replace(/\.$/, '');
+  const isOwn = ownAddresses().some(({ address }) => address === wanted);
+  if (isOwn || dnsNameSchema.safeParse(wanted).success) return wanted;
+  throw invalidField(
+    'other-address',
+    `'${given}' is neither an address of this machine nor a name`,
+  );
 }
 
 /** `usual`: the address that this machine already uses in another cluster. */

@@ -13,10 +13,13 @@ import {
   type PeerCertificate,
   type TLSSocket,
 } from 'node:tls';
+import { plainValue } from '@skein/basics';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, type Manager } from '@skein/install';
+import { ManagerPorts } from '@skein/tcp-relay';
 import { Api } from '../client/api';
+import { chooseAddress, ownAddresses } from './choices';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
@@ -24,6 +27,8 @@ const connectTimeoutMs = 5_000;
 const maxClockErrorMs = 300_000;
 /** This is short, because the manager is usually gone. It is long enough for TCP to retransmit a lost packet. */
 const lostManagerMs = 2_000;
+/** A slow direct connection must not lose to the relay, which tells less about the path. */
+const directFirstMs = 2_000;
 const probeRounds = 3;
 const probeWaitMs = 500;
 
@@ -32,35 +37,78 @@ export interface Contact {
   readonly manager: string;
   /** The address of this machine from which the manager is reached. */
   readonly ownAddress: string;
+  /** Present if only the relay over TCP leads to the gateway. */
+  readonly relay?: { readonly seenAddress: string; readonly proxy: string | undefined };
 }
 
-/** Connects to the first manager that answers. `from` is the address of this machine to connect from. */
+/**
+ * Connects to the first manager that answers: directly, or else through its relay over TCP. `from`
+ * is the address of this machine to connect from.
+ */
 export async function contactCluster(token: ClusterToken, from?: string): Promise<Contact> {
   const others = new AbortController();
-  const attempts = token.addresses.map((address) => greet(address, token, from, others.signal));
+  const direct = token.addresses.map(async (manager) => {
+    const url = `https://${hostAndPort(manager, token.port)}`;
+    return greet({ url, manager, localAddress: from }, token, others.signal);
+  });
+  const refused = Promise.allSettled(direct);
+  const relayed = token.addresses.map(async (manager) => {
+    await Promise.race([refused, delay(directFirstMs, undefined, { signal: others.signal })]);
+    others.signal.throwIfAborted();
+    return greetThroughRelay(manager, token, from, others.signal);
+  });
   try {
-    return await Promise.any(attempts);
+    return await Promise.any([...direct, ...relayed]);
   } catch (thrown) {
     const errors = (thrown as AggregateError).errors as Error[];
     const refusal = errors.find((each) => each instanceof SkeinError);
     if (refusal !== undefined) throw refusal;
     const tried = token.addresses.map((address, at) => `${address} (${reasonOf(errors[at])})`);
-    const ofNat =
-      " If it is behind NAT, run 'skein init --public-address ADDRESS' there, and use the token that this prints.";
-    throw blocked(`${token.port}/tcp`, tried.join(', '), ofNat);
+    const ways =
+      " If it is behind NAT, run 'skein init --public-address ADDRESS' there, and use the token that this prints. If this machine may use only port 443, run 'skein init --use-443' there, or let the web server that has that port pass /skein-relay/ to the gateway.";
+    throw blocked(`${token.port}/tcp`, tried.join(', '), ways);
   } finally {
     others.abort();
   }
 }
 
-/** Sends nothing secret, so it can ask a server that it does not trust yet. */
-function greet(
+/** As curl reads it. */
+function proxyOfEnvironment(): string | undefined {
+  const given = plainValue(process.env['https_proxy'] || process.env['HTTPS_PROXY'] || '');
+  return given === '' ? undefined : given.includes('://') ? given : `http://${given}`;
+}
+
+async function greetThroughRelay(
   manager: string,
-  { port, fingerprint }: ClusterToken,
-  localAddress: string | undefined,
+  token: ClusterToken,
+  from: string | undefined,
   signal: AbortSignal,
 ): Promise<Contact> {
-  const url = `https://${hostAndPort(manager, port)}`;
+  const proxy = proxyOfEnvironment();
+  const ports = new ManagerPorts('gateway', { gatewayPort: token.port, proxy });
+  const url = `https://${await ports.placeOf({ address: manager })}`;
+  const { api } = await greet({ url, manager }, token, signal);
+  const { seenAddress, ownAddress, isProxied } = ports.relayAt(url)!;
+  // A proxy may run on this machine.
+  const isOwn = ownAddresses().some(({ address }) => address === ownAddress);
+  return {
+    api,
+    manager,
+    ownAddress: from ?? (isOwn ? ownAddress : await chooseAddress(undefined, false)),
+    relay: { seenAddress, proxy: isProxied ? proxy : undefined },
+  };
+}
+
+/** Sends nothing secret, so it can ask a server that it does not trust yet. */
+function greet(
+  {
+    url,
+    manager,
+    localAddress,
+  }: { url: string; manager: string; localAddress?: string | undefined },
+  { fingerprint }: ClusterToken,
+  signal: AbortSignal,
+): Promise<Contact> {
   const options = { rejectUnauthorized: false, agent: false, timeout: connectTimeoutMs, signal };
   return new Promise((resolve, reject) => {
     const asked = request(`${url}/healthz`, { ...options, localAddress }, (answer) => {
@@ -116,6 +164,8 @@ const blocked = (port: string, where: string, more = ''): SkeinError =>
     `Open ${port} in the firewalls between the hosts. 'skein status' on that host shows whether Skein runs there.${more}`,
   );
 
+export const tunnelOnlyHint = ' If you cannot, join with --tunnel-only, which is slower.';
+
 export interface Listener {
   readonly name: string;
   readonly address: string;
@@ -129,7 +179,11 @@ export function listenerAt(place: string): Omit<Listener, 'name'> {
 }
 
 /** Throws if none of them accepts a connection. Returns a text for each that does not. */
-export async function demandReachable(all: readonly Listener[], from: string): Promise<string[]> {
+export async function demandReachable(
+  all: readonly Listener[],
+  from: string,
+  hint = '',
+): Promise<string[]> {
   const faults = await Promise.all(all.map((each) => connectionFault(each, from)));
   const failed = all.flatMap(({ name, address, port }, at) =>
     faults[at] === undefined
@@ -137,7 +191,8 @@ export async function demandReachable(all: readonly Listener[], from: string): P
       : { port: `${port}/tcp`, where: `${name} at ${address} (${faults[at]})` },
   );
   const [first] = failed;
-  if (first !== undefined && failed.length === all.length) throw blocked(first.port, first.where);
+  if (first !== undefined && failed.length === all.length)
+    throw blocked(first.port, first.where, hint);
   return failed.map(({ port, where }) => blocked(port, where).message);
 }
 
@@ -208,6 +263,6 @@ export async function demandDatagrams(
   const names = [...missing].map((port) => `${port}/udp`).join(' and ');
   throw checkFailed(
     `Packets from ${manager} to port ${names} of this machine (${address}) do not arrive`,
-    `Open ${names} in the firewalls between all hosts.`,
+    `Open ${names} in the firewalls between all hosts.${tunnelOnlyHint}`,
   );
 }

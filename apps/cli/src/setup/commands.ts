@@ -12,6 +12,19 @@ const withHostOptions = (command: SkeinCommand): SkeinCommand =>
     .option('--dns-name <name>', 'name by which other hosts reach this one while it is a manager')
     .option('--no-dns-name', 'let them use its address again')
     .option(
+      '--other-address <address|name>',
+      'of a manager, for hosts that do not reach its first one; repeatable',
+      repeat,
+    )
+    .option('--no-other-address', 'forget them')
+    .option('--use-443', "let a manager's gateway answer on port 443 too, while no program has it")
+    .option('--no-use-443', 'end that')
+    .option(
+      '--tunnel-only',
+      'reach all other hosts through WireGuard, also those in its own network',
+    )
+    .option('--no-tunnel-only', 'talk in clear in its own network again')
+    .option(
       '--host-id <id>',
       'id of this host, which cannot be changed later; default: its hostname',
     )

@@ -52,7 +52,7 @@ import {
 import { checkFirewall } from '../firewall/advice';
 import { checkManagerPrograms } from '../machine/manager-programs';
 import { choosePorts, portsToOpen } from '../machine/ports';
-import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
+import { checkDnsName, checkMove, dnsNameOf, untilListed, waysOf } from './move';
 import { setDefaults } from './network-defaults';
 import type { RestoreHostOptions } from './restore-host';
 import { connectRuntimes, findDocker, type Docker } from './runtimes';
@@ -155,6 +155,8 @@ interface Plan {
   carryOut(): Promise<void>;
 }
 
+const unlisted = { managers: [], otherAddresses: [], isBehindNat: true as const };
+
 const toReturn = 'To add a host, or to bring back one that finds no manager';
 
 async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Promise<Plan> {
@@ -166,7 +168,7 @@ async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Pro
     );
   if (options.restore === undefined) {
     const place = await check(steps, options, undefined, docker);
-    await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, true);
+    await checkDnsName(steps, { ...place, ...unlisted }, true);
     const carryOut = () => create(steps, place, options);
     return { place, outcome: 'Cluster created. To add a host', setsDefaults: true, carryOut };
   }
@@ -179,7 +181,7 @@ async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Pro
   const listed = backup.list.managers.find(({ id }) => id === found.hostId)?.address;
   const kept = options.dnsName === undefined ? dnsNameSchema.safeParse(listed).data : undefined;
   const place = { ...found, dnsName: found.dnsName ?? kept };
-  await checkDnsName(steps, { ...place, managers: [], isBehindNat: true }, false);
+  await checkDnsName(steps, { ...place, ...unlisted }, false);
   const carryOut = () => restore.restoreHost(steps, backup, place);
   return { place, outcome: `Cluster restored. ${toReturn}`, setsDefaults: false, carryOut };
 }
@@ -240,13 +242,14 @@ type Place = Pick<
   HostDescription,
   'hostId' | 'address' | 'ports' | 'tunnelPort' | 'publicAddress' | 'dnsName'
 >;
+type NewPlace = Place & Awaited<ReturnType<typeof waysOf>>;
 
 async function check(
   steps: Steps,
   options: InitOptions,
   ofCluster: Ports | undefined,
   docker?: Docker,
-): Promise<Place> {
+): Promise<NewPlace> {
   // While that file exists, systemd starts no consensus.
   if (options.store === undefined && existsSync(join(configFolder, 'store.env'))) {
     throw invalidField('store', `required while ${configFolder}/store.env exists`);
@@ -276,11 +279,16 @@ async function check(
   }
   steps.done(`Checked kernel, clock, firewall, routes and ports: ${open.join(' ')}`);
   const { publicAddress } = options;
-  return { hostId, address, ...chosen, publicAddress, dnsName: dnsNameOf(options) || undefined };
+  const dnsName = dnsNameOf(options) || undefined;
+  return { hostId, address, ...chosen, publicAddress, dnsName, ...(await waysOf(options)) };
 }
 
-async function create(steps: Steps, place: Place, { store, layout }: InitOptions): Promise<void> {
-  const { hostId, address, ports, tunnelPort, publicAddress, dnsName } = place;
+async function create(
+  steps: Steps,
+  place: NewPlace,
+  { store, layout }: InitOptions,
+): Promise<void> {
+  const { hostId, address, ports, tunnelPort, ...move } = place;
   const { rootKeys, secrets, access } = await createCluster(Date.now());
   const first: HostDescription = {
     format: 1,
@@ -295,9 +303,9 @@ async function create(steps: Steps, place: Place, { store, layout }: InitOptions
     voters: [hostId],
     store,
     firstPool,
-    ...((publicAddress !== undefined || crossesInternet(address)) && { isWide: true }),
+    ...((move.publicAddress !== undefined || crossesInternet(address)) && { isWide: true }),
   };
-  const host = movedTo(first, { publicAddress, dnsName });
+  const host = movedTo(first, move);
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
   const setup: HostSetup = { host, access, manager: { secrets, certificate } };
   steps.done(`Created the keys of cluster ${host.clusterId}`);

@@ -6,6 +6,7 @@ import {
   demandUnused,
   fingerprintOf,
   hasMoved,
+  movedTo,
   moveHost,
   readSetup,
   removeUnfinished,
@@ -13,6 +14,7 @@ import {
   stateDir,
   systemctl,
   thisMachine,
+  type HostDescription,
   type HostSetup,
 } from '@skein/install';
 import { readText } from '@skein/machine';
@@ -24,23 +26,13 @@ import { invalidField } from '../framework/invalid-field';
 import { accessFrom } from '../upkeep/fetch-secrets';
 import { dryRunText, givenAddress, hostIdOf, type HostOptions } from '../machine/choices';
 import { bootId } from './departure';
-import {
-  contactCluster,
-  demandDatagrams,
-  demandReachable,
-  listenerAt,
-} from '../machine/gateway-contact';
+import { contactCluster } from '../machine/gateway-contact';
 import { hostNeeds } from './host-needs';
-import {
-  checkFailed,
-  checkKernel,
-  demandRootAndSystemd,
-  routedPrefixes,
-} from '../machine/machine-checks';
-import { checkFirewall } from '../firewall/advice';
+import { checkPaths, demandWireguard, placementOf } from './join-paths';
+import { checkKernel, demandRootAndSystemd, routedPrefixes } from '../machine/machine-checks';
 import { checkManagerPrograms } from '../machine/manager-programs';
-import { choosePorts, portsToOpen } from '../machine/ports';
-import { checkDnsName, checkMove, dnsNameOf, untilListed } from './move';
+import { choosePorts } from '../machine/ports';
+import { checkDnsName, checkMove, dnsNameOf, untilListed, waysOf } from './move';
 import { promoteOwnHost } from './own-promotion';
 import { connectRuntimes, findDocker } from './runtimes';
 import { Steps } from '../output/steps';
@@ -50,9 +42,13 @@ export interface JoinOptions extends HostOptions {
   readonly manager?: boolean;
 }
 
+const changeable = [
+  ...(['address', 'dnsName', 'otherAddress', 'use443', 'tunnelOnly'] as const),
+  ...(['gossipPort', 'tunnelPort'] as const),
+];
+
 export async function join(out: Output, given: string | undefined, options: JoinOptions) {
-  const { address: to, dnsName, gossipPort, tunnelPort } = options;
-  const mayMove = (to ?? dnsName ?? gossipPort ?? tunnelPort) !== undefined;
+  const mayMove = changeable.some((name) => options[name] !== undefined);
   // A host of a cluster needs no token to move.
   const isBare = given === undefined && options.tokenFile === undefined;
   const needsToken = !(isBare && mayMove && isSetUp());
@@ -131,11 +127,13 @@ const ofAnotherCluster = ({ host }: HostSetup): SkeinError =>
 
 /** Refreshes the setup of a worker that is not up. It may have been removed, or have missed new addresses, managers or secrets. */
 async function refreshed(setup: HostSetup, token: ClusterToken): Promise<HostSetup> {
-  const { host } = setup;
   const isOwn = isOfOwnCluster(setup, token);
-  const { api } = await contactCluster(token, host.address).catch((thrown: unknown) => {
-    throw isOwn ? thrown : ofAnotherCluster(setup);
-  });
+  const { api, relay } = await contactCluster(token, setup.host.address).catch(
+    (thrown: unknown) => {
+      throw isOwn ? thrown : ofAnotherCluster(setup);
+    },
+  );
+  const host = { ...setup.host, httpsProxy: relay?.proxy ?? setup.host.httpsProxy };
   const request = { token: token.joinToken, host: host.hostId, vtep: host.address };
   const enrolment = await api
     .post('/v1/enrolments', { ...request, bootId: bootId() })
@@ -182,44 +180,32 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   );
 
   const chosen = choosePorts(steps, { address, options, ofCluster: enrolment.ports, isManager });
-  const { ports } = chosen;
-  const { seenAddress = address, hostsWithoutTunnel, needsTunnel } = enrolment;
-  const publicAddress = seenAddress === address ? undefined : seenAddress;
+  const placement = placementOf(contact, enrolment, options.tunnelOnly === true);
+  const { publicAddress, isTunnelOnly } = placement;
   const dnsName = dnsNameOf(options) || undefined;
   const place = { hostId, address, managers, dnsName, publicAddress, isBehindNat: true } as const;
   await checkDnsName(steps, place, true);
-  const neighbors = peers.filter((peer) => peer.publicAddress === publicAddress);
-  if (!hasWireguard && (publicAddress !== undefined || neighbors.length < peers.length)) {
-    const message = 'There is NAT between this machine and other hosts, so it needs WireGuard';
-    throw checkFailed(message, 'Install the kernel module wireguard, or the package wireguard-go.');
-  }
-  if (publicAddress !== undefined && hostsWithoutTunnel !== undefined) {
-    throw checkFailed(
-      `This machine is behind NAT, at ${publicAddress}, and ${hostsWithoutTunnel.join(', ')} cannot make a tunnel to it`,
-      'Install the kernel module wireguard there, or the package wireguard-go.',
-    );
-  }
-  const lacking = hasWireguard ? hostsWithoutTunnel?.join(', ') : 'this machine';
-  if (needsTunnel && lacking !== undefined) {
-    throw checkFailed(
-      `Traffic with a public address is encrypted, and WireGuard is missing on ${lacking}`,
-      'Install the kernel module wireguard, or the package wireguard-go.',
-    );
-  }
-  const isAlone = publicAddress !== undefined && neighbors.length === 0 && !isManager;
-  const open = isAlone ? [] : portsToOpen(chosen, isManager);
-  const others = managers.map((manager) => manager.address);
-  await checkFirewall(steps, { address, peers: others, ports: open, vxlanPort: ports.vxlan });
-  const ofManagers = (port: number) => managers.map((each) => ({ ...each, name: each.id, port }));
-  const ofPeers = neighbors.map((peer) => ({ name: peer.host, ...listenerAt(peer.gossip) }));
-  const groups = [ofManagers(ports.nats), ofPeers, isManager ? ofManagers(ports.routes) : []];
-  const reached = Promise.all(groups.map((group) => demandReachable(group, address)));
-  for (const fault of (await out.progress('checking ports', reached)).flat()) steps.warn(fault);
+  demandWireguard(hasWireguard, enrolment, placement);
+  const host: HostDescription = {
+    format: 1,
+    hostId,
+    address,
+    role: 'worker',
+    clusterId,
+    managers,
+    ...chosen,
+    store,
+    ...(enrolment.isWide && { isWide: true }),
+    firstPool: enrolment.firstPool,
+    ...(publicAddress !== undefined && { isBehindNat: true }),
+    httpsProxy: contact.relay?.proxy,
+  };
+  const setup = {
+    host: movedTo(host, { ...(await waysOf(options)), dnsName, isTunnelOnly }),
+    access: { ca, joinCredentials, gossipKeys },
+  };
   const probe = (probePorts: number[]) => api.post('/v1/enrolments', { ...request, probePorts });
-  if (publicAddress === undefined) {
-    const arrived = demandDatagrams(contact, [ports.gossip, ports.vxlan], probe);
-    await out.progress('checking ports', arrived);
-  } else steps.done(`This machine is behind NAT, at ${publicAddress}`);
+  const open = await checkPaths(steps, { ...placement, setup, contact, peers, isManager, probe });
   for (const { network, route } of enrolment.overlaps) {
     steps.warn(
       `This machine routes ${route}, which overlaps network ${network}: its containers cannot reach those addresses`,
@@ -228,21 +214,5 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
   steps.done(
     `Checked kernel, clock, firewall, routes and ports: ${open.join(' ') || 'none must be open'}`,
   );
-  return {
-    host: {
-      format: 1,
-      hostId,
-      address,
-      role: 'worker',
-      clusterId,
-      managers,
-      ...chosen,
-      store,
-      ...(enrolment.isWide && { isWide: true }),
-      firstPool: enrolment.firstPool,
-      ...(publicAddress !== undefined && { isBehindNat: true }),
-      dnsName,
-    },
-    access: { ca, joinCredentials, gossipKeys },
-  };
+  return setup;
 }

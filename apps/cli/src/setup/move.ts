@@ -2,11 +2,12 @@
 
 import { lookup } from 'node:dns/promises';
 import { plainValue } from '@skein/basics';
+import { whileListening } from '@skein/dataplane';
 import { SkeinError } from '@skein/errors';
 import {
   gossipPortOf,
-  listedAddressOf,
   movedTo,
+  ownEntryOf,
   publicAddressOf,
   type HostDescription,
   type HostSetup,
@@ -22,12 +23,14 @@ import {
   demandSameChoices,
   givenAddress,
   givenDnsName,
+  givenOtherAddresses,
   ownAddresses,
   type HostOptions,
 } from '../machine/choices';
 import { managerAt } from '../machine/gateway-contact';
 import { checkFailed } from '../machine/machine-checks';
 import { choosePorts, demandManagerPorts } from '../machine/ports';
+import { refusalOf } from '../machine/programs';
 import type { Steps } from '../output/steps';
 import { untilAnswered } from '../client/until-answered';
 
@@ -37,6 +40,24 @@ const pollMs = 200;
 
 export const dnsNameOf = ({ dnsName }: HostOptions): Move['dnsName'] =>
   typeof dnsName === 'string' ? givenDnsName(dnsName) : dnsName;
+
+/** Returns what the options say about the ways to a host. Throws if this machine cannot do that. */
+export async function waysOf(
+  options: HostOptions,
+): Promise<Pick<Move, 'otherAddresses' | 'uses443' | 'isTunnelOnly'>> {
+  const { otherAddress, use443: uses443, tunnelOnly: isTunnelOnly } = options;
+  const rule = `table inet skein-trial { chain trial { type nat hook prerouting priority 0; ${whileListening}; }; }`;
+  const refusal = uses443 ? await refusalOf('nft', '--check', rule) : undefined;
+  if (refusal !== undefined) {
+    throw checkFailed(
+      `This kernel cannot tell whether a program has port 443: ${refusal}`,
+      'Load the module nft_socket. Or let a web server on this machine pass /skein-relay/ to the gateway.',
+    );
+  }
+  const otherAddresses =
+    otherAddress === false ? [] : otherAddress && givenOtherAddresses(otherAddress);
+  return { otherAddresses, uses443, isTunnelOnly };
+}
 
 /** Returns the host as the options want it. Changes nothing. */
 export async function checkMove(
@@ -56,7 +77,8 @@ export async function checkMove(
       : givenAddress(options.address, [...new Set([...kept, ...own])]);
   const { publicAddress } = options;
   const managers = others.map((each) => otherManager(host, each));
-  const placed = movedTo(host, { address, publicAddress, dnsName: dnsNameOf(options), managers });
+  const move = { address, publicAddress, dnsName: dnsNameOf(options), managers };
+  const placed = movedTo(host, { ...move, ...(await waysOf(options)) });
   const existing = { ...host, ports: { ...host.ports, gossip: gossipPortOf(host.ports.gossip) } };
   const choice = { address: placed.address, options, existing, exceptPid: agentPid() };
   const moved = { ...placed, ...choosePorts(steps, { ...choice, isManager: false }) };
@@ -117,13 +139,14 @@ export async function untilListed(
   isMove: boolean,
 ): Promise<void> {
   const { hostId } = host;
-  const wanted = listedAddressOf(host);
+  const textOf = (entry?: Manager): string =>
+    [entry?.address, entry?.otherAddresses ?? []].flat().join(', ');
+  const wanted = textOf(ownEntryOf(host));
   // Each new revision of the list starts the upkeep, which reports the address.
   const { managers } = await untilAnswered(() =>
     api.post('/v1/hosts/{host}:promote', {}, { host: hostId }),
   );
-  const addressIn = (list: typeof managers): string | undefined =>
-    list.find(({ id }) => id === hostId)?.address;
+  const addressIn = (list: typeof managers): string => textOf(list.find(({ id }) => id === hostId));
   if (!isMove && addressIn(managers) === wanted) return;
   const listed = pollWhile(
     within(listedWithinMs, pollMs),

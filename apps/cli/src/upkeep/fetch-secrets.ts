@@ -10,8 +10,10 @@ import {
   type ManagerEntry,
   type SecretsRequest,
 } from '@skein/contracts';
-import { hostAndPort, stateDir, type HostSetup, type ManagerSecrets } from '@skein/install';
+import { hostAndPort, isRemoteWorker, relayAccessOf, stateDir } from '@skein/install';
+import type { HostSetup, ManagerSecrets } from '@skein/install';
 import { readValue } from '@skein/machine';
+import { ManagerPorts } from '@skein/tcp-relay';
 import { untilAnswered } from '../client/until-answered';
 import { Api } from '../client/api';
 
@@ -44,15 +46,18 @@ export function fetchSecrets(
 
 /** Asks all other managers. */
 async function newestOf<Reply extends { readonly generation?: number }>(
-  { host, access }: HostSetup,
+  setup: HostSetup,
   list: readonly ManagerEntry[],
   fetch: (gateway: Api) => Promise<Reply>,
 ): Promise<Reply> {
+  const { host, access } = setup;
+  const relays = isRemoteWorker(host) && new ManagerPorts('gateway', relayAccessOf(setup));
   const found: Reply[] = [];
   const faults: string[] = [];
   let facts: SkeinError['facts'] = {};
-  const ask = async ({ id, address }: ManagerEntry): Promise<void> => {
-    const url = `https://${hostAndPort(address, host.ports.gateway)}`;
+  const ask = async (manager: ManagerEntry): Promise<void> => {
+    const { id, address } = manager;
+    const url = `https://${relays ? await relays.placeOf(manager) : hostAndPort(address, host.ports.gateway)}`;
     const place = { url, ca: access.ca, token: undefined, source: `manager ${id}` };
     const gateway = new Api(place, 1, 'upkeep', () => timeoutMs);
     try {

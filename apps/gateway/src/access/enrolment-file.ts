@@ -32,7 +32,8 @@ export class EnrolmentFile {
   clusterTokenOf(joinToken: string): string {
     const { managers, ports, ca } = this.read();
     const fingerprint = createHash('sha256').update(new X509Certificate(ca).raw).digest('hex');
-    const addresses = managers.map(({ address }) => address);
+    const others = managers.flatMap(({ otherAddresses = [] }) => otherAddresses);
+    const addresses = [...managers.map(({ address }) => address), ...others];
     return formatClusterToken({ addresses, port: ports.gateway, fingerprint, joinToken });
   }
 }

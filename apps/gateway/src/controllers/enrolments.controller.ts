@@ -49,9 +49,11 @@ export class EnrolmentsController {
   async enrol({ body }: Body<typeof enrolmentRequestSchema>, { ask, request }: RouteContext) {
     const { probePorts = [], ...asked } = body;
     const enrolment = this.file.read();
-    const checked = await ask(checkJoinContract, asked);
+    const seenAddress = request.socket.remoteAddress;
+    const publicAddress = seenAddress === asked.vtep ? undefined : seenAddress;
+    const checked = await ask(checkJoinContract, { ...asked, publicAddress });
     const unprobedPorts = await probe(request.socket, probePorts);
-    return { ...enrolment, ...checked, unprobedPorts, seenAddress: request.socket.remoteAddress };
+    return { ...enrolment, ...checked, unprobedPorts, seenAddress };
   }
 }
 

@@ -14,11 +14,13 @@ import { ShareController } from './share.controller';
 import { TunnelController } from './tunnel.controller';
 
 export function loadState(
-  { hostId: self, bootId, vtep, vxlanPort, tunnelPort, netnsPrefix }: HostAgentConfig,
-  ports: Pick<StatePorts, 'files' | 'kernel' | 'underlay' | 'mailbox' | 'messenger' | 'logger'>,
+  config: HostAgentConfig,
+  ports: Omit<StatePorts, 'bootId' | 'settings' | 'tunnelPort' | 'hasSandbox' | 'time'>,
 ): HostState {
+  const { hostId: self, bootId, vtep, vxlanPort, tunnelPort, netnsPrefix, httpsTargets } = config;
   const anycast = [resolverPrefix];
-  const settings = { self, vtep, vxlanPort, netnsPrefix, hasProbes: hasIpv6(), anycast };
+  const hasProbes = hasIpv6();
+  const settings = { self, vtep, vxlanPort, netnsPrefix, hasProbes, anycast, httpsTargets };
   const time = systemTime;
   return loadHostState({ ...ports, bootId, settings, tunnelPort, hasSandbox: isNamespace, time });
 }

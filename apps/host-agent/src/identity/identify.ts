@@ -8,17 +8,25 @@ import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/s
 import { systemTime } from '@skein/machine';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
+import type { RemoteManagers } from '../nats/remote-managers';
 import { knownServers, ManagerFolder } from '../upkeep/manager-folder';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';
 import { joinClient } from './join-client';
+
+interface Prepared {
+  readonly unsaved: UnsavedFiles;
+  readonly agent: Agent;
+  readonly remote: RemoteManagers | undefined;
+  readonly started: Promise<void>;
+}
 
 /** Resolves when there is a credential to connect with. */
 export async function identify(
   config: HostAgentConfig,
   common: CommonConfiguration,
   logger: Logger,
-  { unsaved, agent, started }: { unsaved: UnsavedFiles; agent: Agent; started: Promise<void> },
+  { unsaved, agent, remote, started }: Prepared,
 ): Promise<Identity | undefined> {
   const { hostId, identityDir, joinToken } = config;
   const credentials = credentialsOf(common);
@@ -26,7 +34,8 @@ export async function identify(
   const saved = IdentityFolder.open(identityDir, unsaved);
   const { publicKey, seed } = saved;
   const managers = new ManagerFolder(identityDir);
-  const first = knownServers(managers, config, common.natsUrl);
+  const known = knownServers(managers, config, common.natsUrl);
+  const first = (await remote?.localServers(known)) ?? known;
   let connected: Messenger | undefined;
   const servers = (): string[] => connected?.servers.all ?? first;
   const client = joinClient({

@@ -4,6 +4,7 @@
 import type { HostState, Poster } from '@skein/agent';
 import type { agentStatusContract, Opinion, ReplyOf, Share } from '@skein/contracts';
 import type { Logger } from '@skein/messaging';
+import { standInOf } from '@skein/share';
 import { isLive, swimConfig } from '@skein/swim';
 import { every, Mutex, type Time } from '@skein/basics';
 import type { HostAgentConfig } from '../host-agent.config';
@@ -109,14 +110,35 @@ export class Gossip {
 
   /** Never rejects. */
   leavePortToSwarm(): Promise<void> {
+    const { port } = this.options;
+    return this.#reopenIf(
+      () => port.isWantedBySwarm,
+      () => port.leaveToSwarm(),
+    );
+  }
+
+  /** Call with each whole share. The other hosts know this one by its stand-in. Never rejects. */
+  followStandIn(): Promise<void> {
+    return this.#reopenIf(
+      () => this.#swim !== null && this.#swim.self.address !== this.#advertised,
+    );
+  }
+
+  get #advertised(): string {
+    const { hostId, current, config, port } = this.options;
+    const host = standInOf(hostId, current.share.hosts) ?? config.vtep;
+    return formatAddress({ host, port: port.current });
+  }
+
+  #reopenIf(isDue: () => boolean, meanwhile?: () => Promise<void>): Promise<void> {
     const { port, logger } = this.options;
-    const move = async (): Promise<void> => {
-      if (!port.isWantedBySwarm) return;
+    const reopen = async (): Promise<void> => {
+      if (!isDue()) return;
       await this.#close();
-      await port.leaveToSwarm();
+      await meanwhile?.();
       if (this.#state === 'started') await this.#open();
     };
-    return this.#mutex.pass(move).catch((thrown: unknown) => {
+    return this.#mutex.pass(reopen).catch((thrown: unknown) => {
       port.isLost = true;
       logger.failed('start gossip', { fault: String(thrown) });
     });
@@ -144,7 +166,8 @@ export class Gossip {
     const config = swimConfig(gossipPreset);
     const bind = { host, port: port.current };
     try {
-      this.#swim = await SwimUdp.start({ name, bootId, config, bind, keys: this.#keys, detour });
+      const own = { name, bootId, advertise: this.#advertised, keys: this.#keys };
+      this.#swim = await SwimUdp.start({ ...own, config, bind, detour });
     } catch (thrown) {
       if ((thrown as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw thrown;
       if (port.isWantedBySwarm) return port.leaveToSwarm().then(() => this.#open());

@@ -30,3 +30,17 @@ export function kernelAnswers(
     socket.on('error', ({ code }: NodeJS.ErrnoException) => end(!unreachable.has(code)));
   });
 }
+
+/** Long enough for TCP to repeat a lost packet. */
+const acceptWithinMs = 2_000;
+
+/** Whether a program accepts a connection to `address:port`. */
+export function accepts(address: string): Promise<boolean> {
+  const target = parseAddress(address);
+  if (target === null) return Promise.resolve(false);
+  const socket = connect({ ...target, timeout: acceptWithinMs });
+  return new Promise<boolean>((resolve) => {
+    socket.on('connect', () => resolve(true));
+    socket.on('timeout', () => resolve(false)).on('error', () => resolve(false));
+  }).finally(() => socket.destroy());
+}

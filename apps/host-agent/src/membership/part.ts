@@ -1,6 +1,6 @@
 // Gossips with the other hosts, directly or through the tunnel, to learn which of them are alive.
 
-import type { HostState, Sealing } from '@skein/agent';
+import { PathReporter, type HostState, type Sealing } from '@skein/agent';
 import { tunnelNetns } from '@skein/kernel';
 import { portHolders } from '@skein/machine';
 import type { NetlinkKernel } from '@skein/netlink';
@@ -11,12 +11,14 @@ import type { HostPart } from '../host-part';
 import { RegularCheck } from '../regular-check';
 import { Gossip } from './gossip';
 import { GossipPort } from './gossip-port';
+import { accepts } from './kernel-answers';
+import { otherAddresses } from './other-addresses';
 import { Sites } from './sites';
 import { sealingWith } from './statement-sealing';
 
 export function membershipPart(
   config: HostAgentConfig,
-  { hostId, netnsPrefix, current, link, tunnel, mailbox, time, logger }: HostState,
+  { hostId, netnsPrefix, current, link, tunnel, mailbox, messenger, time, logger }: HostState,
   kernel: NetlinkKernel,
   unsaved: UnsavedFiles,
 ): HostPart & { gossip: Gossip; gossipPort: GossipPort; swarm: SwarmWatch; sealing: Sealing } {
@@ -47,6 +49,15 @@ export function membershipPart(
     time,
     logger,
   });
+  const paths = new PathReporter({
+    hostId,
+    tunnel,
+    otherAddresses: () => otherAddresses(vtep),
+    rttMsTo: (host) => gossip.members().find(({ name }) => name === host)?.reach.rttMs ?? undefined,
+    accepts,
+    messenger,
+    time,
+  });
   const check = new RegularCheck('leave a port to Swarm', () => port.checkSwarm(), logger);
   return {
     gossip,
@@ -71,8 +82,11 @@ export function membershipPart(
       if (event.kind === 'connected' && event.gossip) gossip.join(event.gossip);
       else if (kind === 'connected') void gossip.search();
       if (kind === 'handshakesRead') void sites.follow().then((reached) => gossip.rejoin(reached));
+      if (kind === 'handshakesRead') void paths.follow();
+      if (kind === 'registered') paths.registered();
       if (kind === 'displaced') void gossip.stop();
     },
+    shareChanged: (changes) => void (changes ?? gossip.followStandIn()),
     registration: () => ({ gossip: gossip.address }),
     heartbeat: () => ({ opinions: sites.withPorts(gossip.opinions()) }),
     problems: () => port.faults,

@@ -9,15 +9,19 @@ import type { HostPart } from '../host-part';
 import { machineId } from '../identity/machine-id';
 import type { LateMessenger } from './late-messenger';
 import { PublicAddress } from './public-address';
+import type { RemoteManagers } from './remote-managers';
 
 export function natsPart(
   config: HostAgentConfig,
   { heartbeats, state }: Agent,
   late: LateMessenger,
+  remote: RemoteManagers | undefined,
 ): HostPart {
   const { hostId, vtep, vxlanPort } = config;
   const { version } = buildInfo;
-  const publicAddress = new PublicAddress(config, () => late.current?.seenAddress);
+  const seenAddress = (): string | undefined =>
+    late.current && (remote?.seenAddress(late.current) ?? late.current.seenAddress);
+  const publicAddress = new PublicAddress(config, seenAddress);
   const announceRepair = (event: AgentEvent): void => {
     if (event.kind !== 'repaired') return;
     const { kind, networkId, reason, count } = event.repair;
@@ -46,6 +50,7 @@ export function natsPart(
       version,
       labels: config.hostLabels,
       ...publicAddress.registration,
+      ...(config.tunnelOnly && { isTunnelOnly: true }),
     }),
     heartbeat: () => ({ version, ...(vxlanPort !== defaultVxlanPort && { vxlanPort }) }),
   };

@@ -5,6 +5,7 @@ import type { HostState } from '@skein/agent';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
+import type { RemoteManagers } from '../nats/remote-managers';
 import { tunnelCheck } from '../underlay/underlay';
 import { watchAddress } from './address-watch';
 import { ManagerFolder } from './manager-folder';
@@ -14,6 +15,7 @@ export function upkeepPart(
   { identityDir, vtep }: HostAgentConfig,
   { hostId, time, logger }: HostState,
   unsaved: UnsavedFiles,
+  remote: RemoteManagers | undefined,
 ): HostPart {
   if (identityDir === undefined) return {};
   const folder = new ManagerFolder(identityDir);
@@ -28,7 +30,8 @@ export function upkeepPart(
         save: (write) => unsaved.save('the request for an upkeep', write),
         after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
       }),
-    natsConnected: (messenger) => {
+    natsConnected: (connected) => {
+      const messenger = remote?.withOwnServers(connected) ?? connected;
       follower = new ManagerFollower({ hostId, vtep, folder, messenger, unsaved, time, logger });
     },
     event: (event) => {

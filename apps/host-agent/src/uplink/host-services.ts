@@ -9,6 +9,7 @@ import type { ShareNetwork } from '@skein/contracts';
 import { hostLinkPrefix } from '@skein/kernel';
 import { hasOutbound, hasUplink, hostLinkName } from '@skein/dataplane';
 import { fault, type Fault } from '@skein/problems';
+import { standInOf } from '@skein/share';
 import { divertedUplinks } from './diverted-uplinks';
 import { hasLegacyTables, keepFirewall, type FirewallNeeds } from './host-firewall';
 import { hiddenNetworks, keepHostNames } from './host-names';
@@ -47,6 +48,11 @@ export class HostServices {
 
   faults(): readonly Fault[] {
     return this.#faults;
+  }
+
+  get #place(): { hostId: string; vtep: string } {
+    const { hostId, vtep, share } = this.options;
+    return { hostId, vtep: standInOf(hostId, share().hosts) ?? vtep };
   }
 
   share(changes: ShareChanges | null): void {
@@ -102,7 +108,7 @@ export class HostServices {
     const hidden = hiddenNetworks(networks);
     const findings = [
       ...(await this.#keepFirewall(needs)),
-      ...(await divertedUplinks(networks, this.options)),
+      ...(await divertedUplinks(networks, this.#place)),
       ...[...hidden].map(([{ name }, first]) =>
         fault('host_access_overlaps', { first: first.name, name }),
       ),

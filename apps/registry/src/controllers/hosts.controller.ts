@@ -20,6 +20,7 @@ import {
   revokeJoinTokenContract,
   setRelayContract,
   updateHostContract,
+  reportPathsContract,
   reportStartContract,
   useNetworksContract,
   type ParsedRequestOf,
@@ -109,6 +110,12 @@ export class RegistryHostsController {
   @Serve(publishKeysContract, { role: 'active' })
   publishKeys(request: ParsedRequestOf<typeof publishKeysContract>, context: RequestContext) {
     return this.current.domain.hostKeys.publish(request, context);
+  }
+
+  @Serve(reportPathsContract, { role: 'active' })
+  async reportPaths(request: ParsedRequestOf<typeof reportPathsContract>, context: RequestContext) {
+    await this.current.domain.sites.report(request, context);
+    return {};
   }
 
   @Serve(listHostKeysContract, { role: 'active' })

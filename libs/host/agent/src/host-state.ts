@@ -28,6 +28,7 @@ export function loadHostState(ports: StatePorts) {
     netnsPrefix,
     port: ports.tunnelPort,
     storage: files.tunnel,
+    tcpRelay: ports.tcpRelay,
     kernel,
     underlay,
     messenger,

@@ -40,5 +40,6 @@ export { ServiceLedger } from './share/service-ledger';
 export * from './share/share-intake';
 export type { KeyPair, StoredKey } from './tunnel/own-keys';
 export { pingEveryMs } from './tunnel/path-finder';
-export { Tunnel, type TunnelStorage } from './tunnel/tunnel';
+export { PathReporter } from './tunnel/path-reporter';
+export { Tunnel, type TcpRelay, type TunnelStorage } from './tunnel/tunnel';
 export { planTunnel } from './tunnel/tunnel-plan';

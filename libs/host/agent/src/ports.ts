@@ -19,12 +19,13 @@ import type { PeerLink, Sealing } from './peers/statement-exchange';
 import type { StateFile } from './saved/saved-state';
 import type { LedgerStorage } from './share/endpoint-ledger';
 import type { ServiceStorage } from './share/service-ledger';
-import type { TunnelStorage } from './tunnel/tunnel';
+import type { TcpRelay, TunnelStorage } from './tunnel/tunnel';
 
 export interface StatePorts {
   readonly bootId: string;
   readonly settings: OverlaySettings;
   readonly tunnelPort: number;
+  readonly tcpRelay?: TcpRelay | undefined;
   readonly mailbox: Mailbox;
   /** Rejects with `unavailable` while NATS is not connected. */
   readonly messenger: Pick<Messenger, 'request' | 'connected'>;

@@ -9,6 +9,8 @@ import { bridgeNetfilter } from './bridge-netfilter';
 import { onDevice } from './fast-path';
 import { Devices } from './devices/devices';
 import { features } from './features';
+import { httpsPortObjects } from './https-port';
+import { localAddressOf } from './overlay/paths';
 import { egressChoiceObjects } from './uplink/egress-choice';
 import { emptyEgressView, routeTaken, type EgressView } from './uplink/egress-plan';
 import { uplinkHost } from './uplink/uplink-host';
@@ -49,7 +51,8 @@ interface KnownNetwork extends HostedNetwork {
 }
 
 type ChangingSettings = KernelLimits &
-  Pick<OverlaySettings, 'gsoMaxBytes' | 'hasFastPath' | 'arePortsClosed' | 'openBridges'>;
+  Pick<OverlaySettings, 'gsoMaxBytes' | 'hasFastPath' | 'arePortsClosed' | 'openBridges'> &
+  Partial<Pick<OverlaySettings, 'vtep' | 'localAddress'>>;
 
 export class DesiredState {
   readonly kernel = new KernelState();
@@ -78,6 +81,7 @@ export class DesiredState {
   constructor(settings: OverlaySettings) {
     this.#settings = { ...settings, vtep: canonical(settings.vtep) };
     this.#tunnel = new TunnelState(this.kernel, this.#settings);
+    for (const object of httpsPortObjects(settings)) this.kernel.want(object);
   }
 
   /** Whether the tunnel namespace is wanted. */
@@ -214,6 +218,12 @@ export class DesiredState {
       const route = routeTaken(known.network, ownAddresses, { server, selectors });
       return route ? sentAs !== route.transitAddress : !ofUplink.includes(sentAs);
     });
+  }
+
+  /** Call before the share that has it. Undefined: the other hosts know this one by its own address. */
+  setStandIn(standIn: string | undefined): void {
+    const own = localAddressOf(this.#settings);
+    this.setSettings({ vtep: standIn ?? own, localAddress: standIn && own });
   }
 
   /** For the settings that change while the agent runs. Returns whether they differ from those before. */

@@ -94,3 +94,4 @@ export {
   uplinkOf,
 } from './uplink-plan';
 export { mappedPortsLink } from './services/mapped-ports';
+export { whileListening } from './https-port';

@@ -32,6 +32,7 @@ export const priorities = {
   destinationNat: -100,
   /** In the host's namespace, after the ports of Docker and CNI, which keep theirs. */
   publishedPorts: -99,
+  httpsPort: -98,
   egress: -90,
   balancerFilter: -10,
   /** The check of connections to devices. */

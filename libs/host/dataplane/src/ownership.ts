@@ -2,6 +2,7 @@
 
 import { hostNetns, isMarked, isTunnelNetns, type Ownership } from '@skein/kernel';
 import { fastPathPurpose } from './fast-path';
+import { httpsPurpose, httpsTable } from './https-port';
 import { memberTable } from './overlay/member-filter';
 import { probeDevice, probePurpose } from './overlay/probes';
 import { proxiesTable } from './policy/proxied-ports';
@@ -25,6 +26,7 @@ export function ownershipOf(netnsPrefix: string): Ownership {
       if (isTunnelNetns(object.netns)) return 'tunnel';
       if (object.netns !== hostNetns) return object.kind === 'chain' ? 'source' : 'filter';
       if (object.table === portsTable(netnsPrefix)) return 'published';
+      if (object.table === httpsTable(netnsPrefix)) return httpsPurpose;
       if (object.table === proxiesTable(netnsPrefix)) return 'mapped ports';
       if (bridgeGuardTables(netnsPrefix).includes(object.table)) return bridgeGuardPurpose;
       if (!hostTables.includes(object.table)) return null;

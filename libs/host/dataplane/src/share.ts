@@ -129,7 +129,12 @@ export interface KernelLimits {
 export interface OverlaySettings extends KernelLimits {
   /** The host's id. */
   readonly self: string;
+  /** The address by which the other hosts know it. */
   readonly vtep: string;
+  /** Its address in the underlay, if `vtep` is a stand-in. */
+  readonly localAddress?: string | undefined;
+  /** `address:port` of its gateway, for each address at which that also answers on port 443. */
+  readonly httpsTargets?: readonly string[] | undefined;
   readonly vxlanPort: number;
   /** Prefix for the names of the networks' namespaces, followed by the VNI. */
   readonly netnsPrefix: string;

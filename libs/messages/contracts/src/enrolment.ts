@@ -12,8 +12,17 @@ export const dnsNameSchema = z
   .max(253)
   .regex(/^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/);
 
-/** `address`: an IP address or a DNS name. */
-export const managerAddressSchema = z.object({ id: idSchema, address: z.string() });
+export const addressOrNameSchema = z.union([z.ipv4(), z.ipv6(), dnsNameSchema]);
+export const maxManagerAddresses = 4;
+
+export const managerAddressSchema = z.object({
+  id: idSchema,
+  /** An IP address or a DNS name. */
+  address: z.string(),
+  /** Where a host finds its gateway if it does not reach `address`. */
+  otherAddresses: z.array(addressOrNameSchema).max(maxManagerAddresses).optional(),
+});
+export type ManagerAddress = z.output<typeof managerAddressSchema>;
 
 export const clusterPortsSchema = z.object({
   nats: portSchema,
@@ -57,10 +66,12 @@ export const enrolmentSchema = z.object({
 });
 export type Enrolment = z.output<typeof enrolmentSchema>;
 
-export const enrolmentRequestSchema = checkJoinContract.request.extend({
-  /** The gateway sends `portProbeText` to these UDP ports of the caller, which then knows that no firewall blocks them. */
-  probePorts: z.array(portSchema).max(2).optional(),
-});
+export const enrolmentRequestSchema = checkJoinContract.request
+  .omit({ publicAddress: true })
+  .extend({
+    /** The gateway sends `portProbeText` to these UDP ports of the caller, which then knows that no firewall blocks them. */
+    probePorts: z.array(portSchema).max(2).optional(),
+  });
 export const portProbeText = 'skein port probe';
 
 export const enrolmentReplySchema = enrolmentSchema.extend({

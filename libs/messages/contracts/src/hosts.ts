@@ -117,6 +117,7 @@ export const registerHostContract = registryContract('register-host', {
     rootlessUsers: hostRecordSchema.shape.rootlessUsers,
     /** Its address outside its NAT. Absent: it is not behind NAT. */
     publicAddress: addressSchema.optional(),
+    isTunnelOnly: hostRecordSchema.shape.isTunnelOnly,
   }),
   speaker: 'id',
   reply: z.object({

@@ -109,6 +109,8 @@ export const checkJoinContract = registryContract('check-join', {
     token: z.string().min(1).max(256),
     host: idSchema,
     vtep: addressSchema,
+    /** Its address outside its NAT. The gateway adds it. */
+    publicAddress: addressSchema.optional(),
     bootId: z.string().max(64).optional(),
     /** Prefixes that the host routes. */
     routes: z.array(cidrSchema).max(256).optional(),
@@ -116,11 +118,11 @@ export const checkJoinContract = registryContract('check-join', {
     manager: z.boolean().optional(),
   }),
   reply: z.object({
-    /** Some hosts that are up, with `address:port` of their gossip. */
+    /** Some hosts that are up and may talk to it in clear, with `address:port` of their gossip. */
     peers: z.array(
       z.object({ host: idSchema, gossip: z.string(), publicAddress: z.string().optional() }),
     ),
-    /** It or another host has a public address, and the cluster encrypts such paths. */
+    /** It would talk to some host through the tunnel, in all networks. */
     needsTunnel: z.literal(true).optional(),
     /** Names of some hosts that are up and cannot make a tunnel. Absent: none. */
     hostsWithoutTunnel: z.array(z.string()).optional(),

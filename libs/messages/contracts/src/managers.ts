@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { registryContract } from './contract';
-import { clusterAccessSchema, dnsNameSchema, managerAddressSchema } from './enrolment';
+import { addressOrNameSchema, clusterAccessSchema, managerAddressSchema } from './enrolment';
 import { idSchema, referenceSchema, revisionSchema, timeSchema } from './names';
 
 /** Each write waits for a majority, so more managers only make it slower. */
@@ -65,7 +65,8 @@ export const upkeepResultSchema = z.object({
   /** Of the secrets that the host has. Absent if it can't replace them. */
   generation: z.int().optional(),
   /** Of a manager: where other hosts reach it now. The registry puts it into the list. */
-  address: z.union([z.ipv4(), z.ipv6(), dnsNameSchema]).optional(),
+  address: addressOrNameSchema.optional(),
+  otherAddresses: managerAddressSchema.shape.otherAddresses,
   /** Of a manager. Absent if its release has only separate processes. */
   layout: layoutSchema.optional(),
 });

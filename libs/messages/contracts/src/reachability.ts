@@ -65,6 +65,10 @@ export const reachabilityContract = registryContract('reachability', {
         from: idSchema,
         to: idSchema,
         network: nameSchema,
+        /** The ids of those of the two that reach the other, or the relay, only over TCP. */
+        overTcp: z.array(idSchema).optional(),
+        /** Why the two have no better path. Absent: they talk directly, as their network asks. */
+        reason: z.string().optional(),
       }),
     ),
   }),

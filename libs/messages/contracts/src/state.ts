@@ -1,7 +1,7 @@
 // The schemas of the JSON values that Skein keeps in the store, under the keys of state-keys.ts. All services derive their state from
 // these records.
 
-import { admissionsSchema, maxNarrowPaths } from '@skein/share';
+import { admissionsSchema, maxNarrowPaths, measuredPathsSchema } from '@skein/share';
 import { engineSchema, sandboxSchema, subnetRecordSchema, unreadySchema } from '@skein/share';
 import * as z from 'zod';
 import {
@@ -168,8 +168,18 @@ export const hostRecordSchema = z.object({
   publicPorts: publicPortsSchema.optional(),
   /** Its own address is public. `testing`: it talks in clear until all hosts answer in the tunnel. */
   publicPaths: z.enum(['testing', 'encrypted']).optional(),
+  /** Behind NAT: the hosts with the same value and the same public address talk in clear. */
+  site: z.string().max(128).optional(),
+  /** The address by which the other hosts know it, if another host has its `vtep` too. */
+  standIn: addressSchema.optional(),
+  /** It talks to all other hosts through the tunnel, also in its own network. */
+  isTunnelOnly: z.literal(true).optional(),
+  /** What it has measured of the paths to other sites. */
+  paths: measuredPathsSchema.optional(),
   /** It forwards the encrypted packets of hosts that do not reach each other. */
   isRelay: z.literal(true).optional(),
+  /** `manager`: it is a relay only as a manager. `off`: an operator has refused that. */
+  relayDefault: z.enum(['manager', 'off']).optional(),
   /** It accepts no new endpoints. */
   isDraining: z.literal(true).optional(),
   /** Only with `isDraining`: its backends get no new connections, unless they are the last ones. */

@@ -1,12 +1,14 @@
-// Reads the records of networks, endpoints and services as any release has stored them. No code
-// behind these readers knows an old form.
+// Reads the records of hosts, networks, endpoints and services as any release has stored them. No
+// code behind these readers knows an old form.
 
 import * as z from 'zod';
 import { withGivenNames } from '@skein/share';
 import {
   endpointRecordSchema,
+  hostRecordSchema,
   networkRecordSchema,
   serviceRecordSchema,
+  type HostRecord,
   type NetworkRecord,
 } from './state';
 
@@ -38,3 +40,8 @@ const storedNames = (value: unknown): unknown =>
 export const storedNetworkSchema = z.preprocess(fromStoredNetwork, networkRecordSchema);
 export const storedEndpointSchema = z.preprocess(storedNames, endpointRecordSchema);
 export const storedServiceSchema = z.preprocess(storedNames, serviceRecordSchema);
+
+/** In old records, all hosts behind one public address are one site. */
+export const storedHostSchema = hostRecordSchema.transform((host): HostRecord =>
+  host.publicAddress === undefined ? host : { site: host.publicAddress, ...host },
+);

@@ -1,5 +1,6 @@
 // Requests about the tunnel between hosts: their public keys, the rotation of keys, and handshakes.
 
+import { measuredPathsSchema } from '@skein/share';
 import * as z from 'zod';
 import { agentContract, registryContract } from './contract';
 import { idSchema, nameSchema, referenceSchema, revisionSchema, timeSchema } from './names';
@@ -29,6 +30,21 @@ export const publishKeysContract = registryContract('publish-keys', {
     }),
   speaker: 'host',
   reply: z.object({ revision: revisionSchema }),
+  idempotent: true,
+});
+
+export const maxReportedNeighbors = 1_024;
+
+export const reportPathsContract = registryContract('report-paths', {
+  description: 'Tells what a host has measured of the paths to the hosts of other sites.',
+  request: z.strictObject({
+    host: idSchema,
+    ...measuredPathsSchema.shape,
+    /** Those that have answered at their private addresses, in the tunnel and at the port of gossip. */
+    neighbors: z.array(idSchema).max(maxReportedNeighbors),
+  }),
+  speaker: 'host',
+  reply: z.object({}),
   idempotent: true,
 });
 

@@ -22,8 +22,9 @@ interface ProbedPath {
 }
 
 const silentTunnel = {
-  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openPorts('51830/udp 51831/udp')}; hosts behind NAT may need a relay: \`skein host relay HOST\``,
-  relayed: 'no frames arrive through the relay: both hosts must reach its two tunnel ports (UDP)',
+  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openPorts('51830/udp 51831/udp')}`,
+  relayed:
+    'no frames arrive through the relay: both hosts must reach it, at its two tunnel ports (UDP) or at its gateway',
 };
 
 export function pathRemedy({ state, mtu, network, path }: ProbedPath): string {

@@ -21,6 +21,10 @@ export type TestHost = Pick<
   | 'missingFeatures'
   | 'isDraining'
   | 'publicAddress'
+  | 'publicPaths'
+  | 'site'
+  | 'standIn'
+  | 'isTunnelOnly'
   | 'vtep'
 >;
 

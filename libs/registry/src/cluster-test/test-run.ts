@@ -391,7 +391,6 @@ function withNext<Item>(items: readonly Item[]): [Item, Item][] {
   return items.map((item, at) => [item, items[(at + 1) % items.length] as Item]);
 }
 
-function viaOf(check: TestCheck, from: TestHost, to: TestHost): 'vxlan' | 'tunnel' | 'sites' {
-  if (isIndirect(from, to)) return 'sites';
-  return check === 'encrypted' ? 'tunnel' : 'vxlan';
+function viaOf(check: TestCheck, from: TestHost, to: TestHost): 'vxlan' | 'tunnel' {
+  return check === 'encrypted' || isIndirect(from, to) ? 'tunnel' : 'vxlan';
 }

@@ -29,8 +29,8 @@ export interface PathEnd {
 export interface Path {
   readonly from: PathEnd;
   readonly to: PathEnd;
-  /** `tunnel`: in an encrypted network. `sites`: in the tunnel too, across NAT. */
-  readonly via: 'vxlan' | 'tunnel' | 'sites';
+  /** `tunnel`: in an encrypted network, or between sites. */
+  readonly via: 'vxlan' | 'tunnel';
   /** Not even small packets arrive in this direction. */
   readonly isLost: boolean;
   /** If only small packets come back: the largest packet that the underlay carries. */
@@ -103,11 +103,9 @@ function pathFault(host: string, paths: readonly Path[], suspects: string): stri
     via === 'vxlan'
       ? `${own.vxlanPort}/udp (VXLAN)`
       : `${own.tunnelPort}/udp and ${own.tunnelPort + 1}/udp (WireGuard)`;
-  const relay = via === 'sites' ? '; hosts behind NAT may need `skein host relay HOST`' : '';
-  const remedy = paths.every(({ to }) => to.name === host)
+  return paths.every(({ to }) => to.name === host)
     ? `no packets arrive at ${host} from ${peers}: open ${ports} on ${host}, and in firewalls before it`
     : `no packets pass between ${host} and ${peers}: open ${ports} on these hosts, and in firewalls between them`;
-  return remedy + relay;
 }
 
 export const byName = (one: { name: string }, other: { name: string }): number =>

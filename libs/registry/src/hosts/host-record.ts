@@ -51,10 +51,12 @@ function carriedOver(
   { publicAddress }: Partial<Registration>,
 ): Partial<HostRecord> {
   const { isDraining, isTrafficDrained, flaps, routes, tunnel } = known;
-  const { isRelay, publicPorts, trustedLabels } = known;
+  const { isRelay, relayDefault, paths, publicPorts, trustedLabels } = known;
   return {
     ...(trustedLabels === undefined ? {} : { trustedLabels }),
     ...(isRelay === undefined ? {} : { isRelay }),
+    ...(relayDefault === undefined ? {} : { relayDefault }),
+    ...(paths === undefined ? {} : { paths }),
     ...(publicPorts === undefined || publicAddress !== known.publicAddress ? {} : { publicPorts }),
     ...(isDraining === undefined ? {} : { isDraining }),
     ...(isTrafficDrained === undefined ? {} : { isTrafficDrained }),

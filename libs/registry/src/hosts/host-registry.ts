@@ -51,6 +51,7 @@ import type { HostRelease } from './host-release';
 import { noteMovedDevices } from './moved-devices';
 import { publicPathsOf } from './public-paths';
 import type { Heartbeat } from './roster';
+import { clashes, placeOf } from './site-rule';
 import type { UntrustedHosts } from './untrusted-hosts';
 
 export interface HostRegistryOptions extends Needs<
@@ -81,7 +82,7 @@ export interface Admission {
 export type Admit = (hostId: string, context: RequestContext) => Promise<Admission | undefined>;
 
 type Registered = ReplyOf<typeof registerHostContract>;
-type NewHost = Pick<Registration, 'id' | 'name' | 'vtep' | 'bootId'>;
+type NewHost = Pick<Registration, 'id' | 'name' | 'vtep' | 'publicAddress' | 'bootId'>;
 type Drain = ParsedRequestOf<typeof drainHostContract>;
 
 /** A heartbeat keeps other boots out for three intervals. Silence alone admits no other machine. */
@@ -298,6 +299,7 @@ export class HostRegistry {
     const record = {
       ...registered(registration, known, removed?.record, time.wallMs()),
       ...(await publicPathsOf(store, registration, known)),
+      ...placeOf(registration, known, view.state.hosts(), time.wallMs()),
       ...(known && noteMovedDevices(view.state, known, registration, time.wallMs())),
       ...(pending && { trustedLabels: pending.trustedLabels }),
     };
@@ -378,12 +380,12 @@ export class HostRegistry {
     throw new SkeinError('unavailable', message, { facts: { host: id, retryInMs } });
   }
 
-  #refuseConflict({ id, name, vtep }: NewHost): void {
+  #refuseConflict(host: NewHost): void {
     const hint =
-      'Each host needs an address of its own, also behind another NAT. Give this machine another or a second address, and choose it with --address.';
+      'Hosts in one network need addresses of their own. Give this machine another or a second address, and choose it with --address.';
     for (const other of this.options.view.state.hosts()) {
-      if (other.id === id) continue;
-      const field = other.name === name ? 'name' : other.vtep === vtep ? 'vtep' : undefined;
+      if (other.id === host.id) continue;
+      const field = other.name === host.name ? 'name' : clashes(host, other) ? 'vtep' : undefined;
       if (field === undefined) continue;
       const message = `Host ${other.id} already uses this ${field}`;
       const facts = { host: other.id, [field]: other[field], ...(field === 'vtep' && { hint }) };

@@ -8,6 +8,7 @@ import {
 } from '@skein/contracts';
 import { cidr, overlaps } from '@skein/ip';
 import type { RequestContext } from '@skein/messaging';
+import { isIndirect } from '@skein/share';
 import type { Domain } from '../domain';
 import { isOnInternet } from '../hosts/public-paths';
 
@@ -17,11 +18,12 @@ const maxOverlaps = 20;
 
 export async function checkNewHost(
   domain: Pick<Domain, 'registry' | 'view' | 'isEncryptionRefused'>,
-  { host, vtep, bootId = '', routes = [] }: ParsedRequestOf<typeof checkJoinContract>,
+  request: ParsedRequestOf<typeof checkJoinContract>,
   context: RequestContext,
 ): Promise<ReplyOf<typeof checkJoinContract>> {
   const { registry, view, isEncryptionRefused } = domain;
-  await registry.demandWelcome({ id: host, name: host, vtep, bootId }, context);
+  const { host, vtep, publicAddress, bootId = '', routes = [] } = request;
+  await registry.demandWelcome({ id: host, name: host, vtep, publicAddress, bootId }, context);
   const up = view.state.hosts().filter(({ id, state }) => state === 'up' && id !== host);
   const lacking = up.filter((other) => !featuresOf(other).includes('encryption'));
   const routed = routes.map((route) => ({ route, prefix: cidr(route) }));
@@ -33,12 +35,18 @@ export async function checkNewHost(
       );
     }),
   );
-  const isAnyPublic = up.length > 0 && [{ vtep }, ...up].some(isOnInternet);
+  const isPublic = isOnInternet({ vtep, publicAddress }) && !(await isEncryptionRefused());
+  const placed = { vtep, publicAddress, ...(isPublic && { publicPaths: 'encrypted' as const }) };
+  const near = up.filter((other) =>
+    publicAddress === undefined
+      ? !isIndirect(placed, other)
+      : other.publicAddress === publicAddress,
+  );
   return {
-    ...(isAnyPublic && !(await isEncryptionRefused()) && { needsTunnel: true }),
-    peers: up
+    ...(up.some((other) => isIndirect(placed, other)) && { needsTunnel: true }),
+    peers: near
       .slice(0, maxPeers)
-      .map(({ id, gossip, publicAddress }) => ({ host: id, gossip, publicAddress })),
+      .map((peer) => ({ host: peer.id, gossip: peer.gossip, publicAddress: peer.publicAddress })),
     ...(lacking.length > 0 && {
       hostsWithoutTunnel: lacking.slice(0, maxPeers).map(({ name }) => name),
     }),

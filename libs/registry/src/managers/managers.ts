@@ -16,6 +16,7 @@ import {
   type HostIdentityRecord,
   type Layout,
   type listManagersContract,
+  type ManagerAddress,
   type ManagerEntry,
   type ManagerList,
   type ManagerView,
@@ -78,6 +79,11 @@ export class Managers extends PeriodicTask {
     return this.#list?.revision ?? 0;
   }
 
+  /** Undefined until the list has been read. */
+  isListed(host: string): boolean | undefined {
+    return this.#list?.managers.some(({ id, state }) => id === host && state !== 'joining');
+  }
+
   /** Its agent may have restarted, or be that of another machine with this id. */
   registers(host: string): void {
     this.#reports.delete(host);
@@ -88,8 +94,9 @@ export class Managers extends PeriodicTask {
     if (report.wantsPromotion === true && host !== undefined) {
       await this.#mutex.pass(() => this.#promote(host, 'token'));
     }
-    const { address } = report.upkeep ?? {};
-    if (address !== undefined) await this.#mutex.pass(() => this.#move(report.host, address));
+    const { address, otherAddresses } = report.upkeep ?? {};
+    if (address !== undefined)
+      await this.#mutex.pass(() => this.#move({ id: report.host, address, otherAddresses }));
     const list = this.#list ?? (await this.#mutex.pass(() => this.#read()));
     // A host that has left deletes its copy of the store, so a restored list must be checked first.
     if (!this.#isChecked && list.managers.some(({ state }) => state === 'left')) {
@@ -102,9 +109,10 @@ export class Managers extends PeriodicTask {
   async list(): Promise<ReplyOf<typeof listManagersContract>> {
     const { managers, revision, rollout, removed } =
       this.#list ?? (await this.#mutex.pass(() => this.#read()));
-    const viewOf = ({ id, address, state }: ManagerEntry): ManagerView => ({
+    const viewOf = ({ id, address, otherAddresses, state }: ManagerEntry): ManagerView => ({
       id,
       address,
+      otherAddresses,
       state,
       layout: this.#reports.get(id)?.upkeep?.layout,
       isCurrent: this.#isCurrent(id),
@@ -140,10 +148,10 @@ export class Managers extends PeriodicTask {
     });
   }
 
-  async record(first: readonly Pick<ManagerEntry, 'id' | 'address'>[], layout?: Layout) {
+  async record(first: readonly ManagerAddress[], layout?: Layout) {
     await this.#mutex.pass(async () => {
       if ((await this.#read()).revision > 0) return;
-      await this.#write(first.map(({ id, address }) => ({ id, address, state: 'active', layout })));
+      await this.#write(first.map((manager) => ({ ...manager, state: 'active', layout })));
     });
     return this.list();
   }
@@ -274,12 +282,15 @@ export class Managers extends PeriodicTask {
   }
 
   /** Only for the key that was promoted: a worker's token for this id must not redirect the cluster. */
-  async #move(id: string, address: string): Promise<void> {
+  async #move(moved: ManagerAddress): Promise<void> {
+    const { id, address, otherAddresses } = moved;
     const { managers } = await this.#read();
     const entry = managers.find((each) => each.id === id);
-    if (entry?.publicKey === undefined || entry.address === address) return;
+    if (entry?.publicKey === undefined) return;
+    if (entry.address === address && entry.otherAddresses?.join() === otherAddresses?.join())
+      return;
     if ((await this.#identity(id))?.publicKey !== entry.publicKey) return;
-    await this.#write(managers.map((each) => (each === entry ? { ...each, address } : each)));
+    await this.#write(managers.map((known) => (known === entry ? { ...known, ...moved } : known)));
     this.options.logger.info({ manager: id, address }, 'a manager has moved');
   }
 

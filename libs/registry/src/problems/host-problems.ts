@@ -42,6 +42,7 @@ export class HostProblems {
       ...hosts.flatMap((host) => (host.state === 'up' ? this.#ofUp(host) : this.#ofDown(host))),
       ...hosts.flatMap(faultProblems),
       ...this.#ofPaths(hosts),
+      ...this.#ofSlowPaths(),
       ...this.#ofPublicHosts(),
       // A host that is too old has a problem of its own, with another step to take.
       ...versionProblems(hosts.filter((host) => !isTooOld(host))),
@@ -104,6 +105,26 @@ export class HostProblems {
       const names = listed(silent.map((other) => view.state.host(other)?.name ?? other));
       const ports = `${port}/udp ${port + 1}/udp`;
       return raise('public_in_clear', ofHost(host), { names, ports });
+    });
+  }
+
+  /** Returns a note for each reason for which working paths are not direct. */
+  #ofSlowPaths(): RaisedProblem[] {
+    const { matrix, view } = this.domain;
+    if (!view.state.sites.hasSites) return [];
+    const nameOf = (id: string): string => view.state.host(id)?.name ?? id;
+    const slow = matrix
+      .pairs()
+      .pairs.filter(
+        ({ state, path, overTcp }) => state === 'ok' && (overTcp ?? path === 'relayed'),
+      );
+    return [...Map.groupBy(slow, ({ reason = '' }) => reason)].map(([reason, own]) => {
+      const texts = own.map(({ from, to }) => [from, to].map(nameOf).sort().join(' ↔ '));
+      const { from, to, overTcp } = own[0]!;
+      const id = overTcp?.[0] ?? [from, to].sort()[0]!;
+      const subject = ofHost({ id, name: nameOf(id) });
+      const values = { pairs: listed([...new Set(texts)].sort()), reason };
+      return raise(overTcp ? 'path_slow.tcp' : 'path_slow.relay', subject, values);
     });
   }
 

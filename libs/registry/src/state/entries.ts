@@ -3,9 +3,9 @@
 import {
   detachmentRecordSchema,
   dnsRecordSchema,
-  hostRecordSchema,
   policyRecordSchema,
   portsRecordSchema,
+  storedHostSchema,
   storedNetworkSchema,
   storedServiceSchema,
   type PortsRecord,
@@ -62,7 +62,7 @@ const readers: { readonly [Kind in StoredKind]: Reader<Kind> } = {
     read: withRevision(storedNetworkSchema),
     idsIn: (state) => idsOf(state.networks()),
   },
-  host: { read: withRevision(hostRecordSchema), idsIn: (state) => idsOf(state.hosts()) },
+  host: { read: withRevision(storedHostSchema), idsIn: (state) => idsOf(state.hosts()) },
   // Its schema is compiled, since most records are endpoints.
   endpoint: {
     read: withRevision(z.compile(storedEndpointSchema)),

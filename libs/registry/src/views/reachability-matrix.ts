@@ -3,6 +3,7 @@
 import type { ReplyOf, reachabilityContract } from '@skein/contracts';
 import type { Roster } from '../hosts/roster';
 import type { FreshView } from '../state/fresh-view';
+import { pathReason } from './path-reasons';
 
 export class ReachabilityMatrix {
   constructor(
@@ -22,7 +23,10 @@ export class ReachabilityMatrix {
         const name = state.network(network)?.name;
         // Agents keep the time of the last answer.
         if (found.state === 'none') delete found.rttMs;
-        return name === undefined || !up.has(to) ? [] : [{ from, to, network: name, ...found }];
+        if (name === undefined || !up.has(to)) return [];
+        const ends = [state.host(from)!, state.host(to)!] as const;
+        const reason = pathReason(ends, found, state.host(found.relay ?? ''));
+        return [{ from, to, network: name, ...found, ...reason }];
       }),
     );
     return { revision, hosts, pairs };

@@ -29,8 +29,8 @@ export class PeerShares {
   readonly #groups = new Map<string, Group>();
   readonly #members = new Map<string, Member>();
 
-  /** The id of the host that relays between sites. Whoever changes it calls `hostChanged` for the hosts behind NAT. */
-  relay: string | undefined;
+  /** Sorted by id. Whoever changes them calls `hostChanged` for the hosts that have a site. */
+  relays: readonly HostFact[] = [];
 
   constructor(private readonly hostOf: (id: string) => HostFact | undefined) {}
 
@@ -127,7 +127,8 @@ export class PeerShares {
   }
 
   #pairFields(viewer: HostFact, peer: HostFact): Partial<TunnelPeer> | undefined {
-    const [ofKeys, ofSites] = [pairFields(viewer, peer), siteFields(viewer, peer, this.relay)];
+    const ofKeys = pairFields(viewer, peer);
+    const ofSites = siteFields(viewer, peer, this.relays);
     return ofKeys && ofSites ? { ...ofKeys, ...ofSites } : (ofKeys ?? ofSites);
   }
 

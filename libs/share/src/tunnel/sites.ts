@@ -1,11 +1,17 @@
-// Which hosts reach each other directly, and how the others find each other. The hosts behind one public address are a site, and so is a host
-// whose own address is public. All other hosts are one more. Between sites, everything goes through the tunnel.
+// Which hosts talk in clear, and where the others look for each other. Hosts talk in clear only
+// within a site. The hosts that the managers see at private addresses of their own are one site.
+// Any other host starts as a site of its own, and joins one whose hosts have answered it there.
 
 import { cidr, containsCidr, withPrefix } from '@skein/ip';
+import { hashText } from '../digest';
 import type { HostFact } from '../facts';
+import { relayFor } from './relays';
 import { sharedPeer, tunnelEndpoint, type TunnelPeer } from './tunnel';
 
-export type Placed = Pick<HostFact, 'vtep' | 'publicAddress' | 'publicPaths'>;
+export type Placed = Pick<
+  HostFact,
+  'vtep' | 'publicAddress' | 'publicPaths' | 'site' | 'standIn' | 'isTunnelOnly'
+>;
 
 const notOnInternet = [
   ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
@@ -21,47 +27,86 @@ export function crossesInternet(address: string): boolean {
 }
 
 /** Undefined for the site of the private hosts that are not behind NAT. */
-export const siteOf = ({ vtep, publicAddress, publicPaths }: Placed): string | undefined =>
-  publicAddress ?? (publicPaths === 'encrypted' ? `host ${vtep}` : undefined);
+export function siteOf(host: Placed): string | undefined {
+  const { vtep, publicAddress, publicPaths, site, standIn, isTunnelOnly } = host;
+  if (standIn !== undefined || isTunnelOnly) return `host ${standIn ?? vtep}`;
+  if (publicAddress !== undefined) return `${publicAddress} ${site}`;
+  return publicPaths === 'encrypted' ? `host ${vtep}` : undefined;
+}
 
 /** Whether the two have no direct clear path. */
 export const isIndirect = (one: Placed, other: Placed): boolean => siteOf(one) !== siteOf(other);
 
-/** The fields in which the item of `peer` differs for this viewer because of their sites. `relay`: that of the cluster. */
+/** No underlay has this range, and the tunnel's own ranges end before it. */
+const standInPrefix = '252.';
+
+/**
+ * Returns an address for a host whose own another host has too. Hosts tell each other apart by
+ * their addresses, in marks, MACs and gossip. No packet is sent to it.
+ */
+export function standInFor(hostId: string, isTaken: (address: string) => boolean): string {
+  for (let attempt = 0; ; attempt += 1) {
+    const { low } = hashText(`${hostId} ${attempt}`);
+    const address = standInPrefix + [16, 8, 0].map((shift) => (low >>> shift) & 255).join('.');
+    if (!isTaken(address)) return address;
+  }
+}
+
+/** Returns the stand-in of a host, from the hosts of its share. Undefined if it needs none. */
+export function standInOf(
+  hostId: string,
+  hosts: readonly { readonly id: string; readonly vtep: string }[],
+): string | undefined {
+  const own = hosts.find(({ id }) => id === hostId);
+  return own?.vtep.startsWith(standInPrefix) ? own.vtep : undefined;
+}
+
+/** Returns the fields in which the item of `peer` differs for this viewer because of their sites. */
 export function siteFields(
   viewer: HostFact,
   peer: HostFact,
-  relay: string | undefined,
+  relays: readonly HostFact[],
 ): Partial<TunnelPeer> | undefined {
-  const isOwnItem = viewer.id === peer.id;
-  if (isOwnItem) return peer.isRelay ? { isRelay: true } : undefined;
+  const ofRelay = peer.isRelay && { isRelay: peer.isRelay };
+  if (viewer.id === peer.id) return ofRelay;
   if (!isIndirect(viewer, peer)) return undefined;
+  const relay = relayFor(viewer, peer, relays);
+  const { gossip, standIn } = peer;
   return {
+    ...ofRelay,
     isIndirect: true,
     keys: sharedPeer(peer).keys.map((key) => ({
       ...key,
-      endpoints: candidates(viewer, peer, key),
+      endpoints: candidates(viewer, peer, key.slot),
     })),
-    ...(peer.gossip !== undefined && { gossip: peer.gossip }),
-    ...(relay !== undefined && relay !== viewer.id && relay !== peer.id && { relay }),
+    ...(gossip && { gossip: standIn ? gossip.replace(/^.*:/, `${standIn}:`) : gossip }),
+    ...(relay !== undefined && { relay }),
   };
 }
 
-function candidates(viewer: HostFact, peer: HostFact, key: TunnelPeer['keys'][number]): string[] {
-  const { publicAddress, publicPorts, tunnel } = peer;
-  if (publicAddress === undefined || tunnel === undefined) return key.endpoints;
-  // The second is for forwarded ports.
-  const ports = new Set([publicPorts?.[key.slot] ?? [], tunnel.port + key.slot].flat());
-  const outside = [...ports].map((port) => tunnelEndpoint(publicAddress, port));
-  // Each candidate costs seconds, and hosts in different ranges seldom share a private path.
-  const isNear = rangeOf(viewer.vtep) === rangeOf(peer.vtep);
-  return isNear ? [...key.endpoints, ...outside] : [...outside, ...key.endpoints];
-}
-
+const addressesOf = ({ vtep, paths }: HostFact): string[] => [vtep, ...(paths?.addresses ?? [])];
+const isIpv6 = (address: string): boolean => address.includes(':');
 const rangeOf = (address: string): string => address.split(/[.:]/, 1)[0] ?? '';
 
-/** One that is up, if there is one. The kernel of a relay forwards without its agent too (P4). */
-export function chooseRelay(relays: readonly HostFact[]): string | undefined {
-  const up = relays.filter(({ state }) => state === 'up');
-  return (up.length > 0 ? up : relays).map(({ id }) => id).sort()[0];
+/** Returns the places at which the viewer tries a key of the peer, the likeliest first. */
+function candidates(viewer: HostFact, peer: HostFact, slot: 0 | 1): string[] {
+  const { publicAddress, publicPorts, tunnel } = peer;
+  const port = (tunnel?.port ?? 0) + slot;
+  const own = addressesOf(viewer);
+  const isUsable = (address: string): boolean =>
+    !own.includes(address) && own.some((ownAddress) => isIpv6(ownAddress) === isIpv6(address));
+  const at = (addresses: readonly string[]): string[] =>
+    addresses.filter(isUsable).map((address) => tunnelEndpoint(address, port));
+  const inside = at([peer.vtep]);
+  const others = at(addressesOf(peer).slice(1));
+  if (publicAddress === undefined) return [...inside, ...others];
+  // The second port is for routers that forward it.
+  const outside = (isUsable(publicAddress) ? [publicPorts?.[slot] ?? port, port] : []).map(
+    (outer) => tunnelEndpoint(publicAddress, outer),
+  );
+  const far = [...new Set([...outside, ...others])];
+  // A first private address gets only a second. Behind one NAT, it deserves a whole turn too.
+  if (publicAddress === viewer.publicAddress) return [...inside, ...inside, ...far];
+  // Each candidate costs seconds, and hosts in different ranges seldom share a private path.
+  return rangeOf(viewer.vtep) === rangeOf(peer.vtep) ? [...inside, ...far] : [...far, ...inside];
 }

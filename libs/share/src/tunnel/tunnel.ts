@@ -48,7 +48,7 @@ export const tunnelPeerSchema = z.object({
   gossip: z.string().optional(),
   /** The id of the relay for this pair. It is a peer too. */
   relay: z.string().optional(),
-  /** Only in a host's own item. */
+  /** In a host's own item, and with `isIndirect`. */
   isRelay: z.literal(true).optional(),
   /** Only in a host's own item: its port of slot 0, and whether it must make a new key. */
   port: z.int().optional(),

@@ -28,6 +28,7 @@ import {
   type TunnelPlan,
 } from '@skein/dataplane';
 import type { Fault } from '@skein/problems';
+import { standInOf } from '@skein/share';
 import type { HostShare } from '../share/current-share';
 import { DriftSchedule } from './drift-schedule';
 import { agentFaults, isReported, lostPortsOf, type FailedChange } from './faults';
@@ -158,6 +159,7 @@ export class Reconciler {
     this.#isInStep = false;
     if (!wasInStep) this.#desired = new DesiredState(settings);
     this.#followSettings();
+    this.#desired.setStandIn(standInOf(settings.self, share.hosts));
     this.#downHosts = new Set(share.hosts.flatMap(({ id, live }) => (live ? [] : id)));
     this.#mapping = share.endpoints.filter((each) => mappedPortsOf(each).length > 0);
     this.#portFaults.clear();

@@ -2,9 +2,11 @@
 //
 // Both hosts send to one candidate after the other all the time, which opens a hole in each NAT. A direct path works while WireGuard
 // receives bytes on it. That needs no agent at the other end, whose kernel answers the pings.
+//
+// The path to a manager that is silent by UDP leads through a process on this host, and on over TCP.
 
 import type { Peer } from '@skein/kernel';
-import type { TunnelPeer } from '@skein/share';
+import type { RelayPath, TunnelPeer } from '@skein/share';
 import { outerDevice, type OwnKey, type PlannedPeer, type TunnelPlan } from '@skein/dataplane';
 
 export const pingEveryMs = 2_000;
@@ -14,6 +16,25 @@ export const silenceMs = 7_000;
 export const candidateMs = 6_000;
 /** For a private address that comes first. It answers at once, or is most likely in another site. */
 export const firstPrivateMs = 1_000;
+
+/** So that the path over TCP is ready when WireGuard repeats its first handshake. */
+export const tcpAfterMs = 3_000;
+/** UDP may answer the process, and yet not WireGuard's own port. Each try then costs a silence. */
+export const returnPauseMs = 600_000;
+
+/** A path over TCP that this host wants to a key of a manager. */
+export interface TcpWish extends PeerKey {
+  readonly host: string;
+  readonly mayReturn: boolean;
+}
+
+export interface TcpPath {
+  readonly publicKey: string;
+  /** On this host. */
+  readonly endpoint: string;
+  /** The candidate that has begun to answer by UDP. */
+  readonly returnTo?: string | undefined;
+}
 
 type Key = Pick<OwnKey, 'publicKey' | 'slot'>;
 type PeerKey = TunnelPeer['keys'][number];
@@ -33,8 +54,11 @@ interface Search {
     readonly candidates: string;
     readonly attempt: number;
     readonly until: number;
+    readonly silentSince: number;
   };
 }
+
+const isOverTcp = (endpoint = ''): boolean => endpoint.startsWith('127.0.0.1:');
 
 export class PathFinder {
   #pairs = new Map<string, Pair>();
@@ -43,9 +67,27 @@ export class PathFinder {
   /** Keys that the agent before this one reached through the relay. */
   readonly #relayed: ReadonlySet<string>;
 
-  constructor(saved?: TunnelPlan) {
+  /** All by the manager's key. */
+  #tcpPaths = new Map<string, TcpPath>();
+  #tcpWishes: TcpWish[] = [];
+  #returnedAt = new Map<string, number>();
+
+  /** `offersTcp`: whether this host may reach that one over TCP. */
+  constructor(
+    saved?: TunnelPlan,
+    private readonly offersTcp: (host: string) => boolean = () => false,
+  ) {
     const relayed = saved?.peers.flatMap(({ send, keys }) => (send.isRelayed ? keys : []));
     this.#relayed = new Set(relayed?.map(({ publicKey }) => publicKey));
+  }
+
+  get tcpWishes(): readonly TcpWish[] {
+    return this.#tcpWishes;
+  }
+
+  /** Takes the paths that exist for the wishes. Call `observe` afterwards. */
+  setTcpPaths(paths: readonly TcpPath[]): void {
+    this.#tcpPaths = new Map(paths.map((path) => [path.publicKey, path]));
   }
 
   /** `found`: the peers of all devices of the tunnel. */
@@ -60,6 +102,7 @@ export class PathFinder {
     const all = peers.flatMap((peer) =>
       (peer.isIndirect ? peer.keys : []).map((key) => ({ peer, key })),
     );
+    this.#tcpWishes = [];
     for (const { peer, key } of all) {
       let working: string | undefined;
       for (const own of ownKeys) {
@@ -81,10 +124,32 @@ export class PathFinder {
         working === undefined
           ? searched(this.#searches.get(key.publicKey), key, peer.gossip, now)
           : { endpoint: working };
-      searches.set(key.publicKey, search);
+      const mayUseTcp = this.offersTcp(peer.id);
+      searches.set(key.publicKey, mayUseTcp ? this.#withTcp(search, peer.id, key, now) : search);
     }
     this.#pairs = pairs;
     this.#searches = searches;
+    this.#returnedAt = new Map([...this.#returnedAt].filter(([, at]) => now - at < returnPauseMs));
+  }
+
+  /** Returns the search with the endpoint that the path over TCP asks for, and notes the wish. */
+  #withTcp(search: Search, host: string, key: PeerKey, now: number): Search {
+    const { publicKey } = key;
+    const path = this.#tcpPaths.get(publicKey);
+    if (path?.returnTo !== undefined) {
+      this.#returnedAt.set(publicKey, now);
+      return { endpoint: path.returnTo };
+    }
+    const { endpoint, trial } = search;
+    const isWanted = trial ? now - trial.silentSince >= tcpAfterMs : isOverTcp(endpoint);
+    if (!isWanted) {
+      // UDP has carried more than the last answer through the process, so the return has worked.
+      const isSettled = !trial && now - (this.#returnedAt.get(publicKey) ?? now) > 2 * silenceMs;
+      if (isSettled) this.#returnedAt.delete(publicKey);
+      return search;
+    }
+    this.#tcpWishes.push({ ...key, host, mayReturn: !this.#returnedAt.has(publicKey) });
+    return { ...search, endpoint: path?.endpoint ?? endpoint };
   }
 
   /** The endpoint that works, or the candidate whose turn it is. Undefined for a peer of this site. */
@@ -100,6 +165,15 @@ export class PathFinder {
   seenAt(publicKey: string): string | undefined {
     const search = this.#searches.get(publicKey);
     return search?.trial === undefined ? search?.endpoint : undefined;
+  }
+
+  /** How this host reaches the peer by itself. Undefined while it has not tried for long enough. */
+  viaOf({ keys }: TunnelPeer, now: number): RelayPath['via'] | undefined {
+    const searches = keys.flatMap(({ publicKey }) => this.#searches.get(publicKey) ?? []);
+    const working = searches.find(({ trial }) => trial === undefined);
+    if (working !== undefined) return isOverTcp(working.endpoint) ? 'tcp' : 'udp';
+    const isSilent = searches.some(({ trial }) => now - trial!.silentSince >= silenceMs);
+    return isSilent ? 'none' : undefined;
   }
 }
 
@@ -119,5 +193,6 @@ function searched(
   // A host gossips at its address within its own site.
   const isPrivate = endpoint !== undefined && withoutPort(endpoint) === withoutPort(gossip);
   const until = now + (attempt === 0 && isPrivate ? firstPrivateMs : candidateMs);
-  return { endpoint, trial: { candidates, attempt, until } };
+  const silentSince = before?.trial?.silentSince ?? (before === undefined ? now : now - silenceMs);
+  return { endpoint, trial: { candidates, attempt, until, silentSince } };
 }

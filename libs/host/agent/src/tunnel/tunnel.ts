@@ -18,7 +18,7 @@ import { FirstHandshakes } from './first-handshakes';
 import { HandshakeOrder } from './handshake-order';
 import { keepEncrypted } from './kept-encryption';
 import { OwnKeys, type KeyStorage, type OwnKeysOptions } from './own-keys';
-import { PathFinder } from './path-finder';
+import { PathFinder, type TcpPath, type TcpWish } from './path-finder';
 import { PathReport } from './path-report';
 import { onSameDevices, planTunnel, reachedPeers, stillIn, usesOldKey } from './tunnel-plan';
 
@@ -30,7 +30,16 @@ export interface TunnelStorage extends KeyStorage {
   savePlan(plan: TunnelPlan | undefined): void;
 }
 
+/** Carries packets to the managers over TCP. */
+export interface TcpRelay {
+  offers(host: string): boolean;
+  /** Keeps exactly these paths, for this host's ports. Undefined if that is in doubt. Never rejects. */
+  keep(wishes: readonly TcpWish[], ownPorts: readonly number[]): Promise<TcpPath[] | undefined>;
+}
+
 export interface TunnelOptions extends OwnKeysOptions {
+  /** Absent: this host uses only UDP. */
+  readonly tcpRelay?: TcpRelay | undefined;
   readonly netnsPrefix: string;
   readonly underlay: { readonly tunnelMtu: number };
   readonly storage: TunnelStorage;
@@ -64,6 +73,8 @@ export class Tunnel {
   #report: PathReport | undefined;
   readonly #waiters: Waiters;
   #cancelReading: (() => void) | undefined;
+  /** An earlier agent may have left some. */
+  #mayHaveTcpPaths = true;
   #isStopped = false;
 
   constructor(private readonly options: TunnelOptions) {
@@ -72,7 +83,7 @@ export class Tunnel {
     this.#handshakeOrder = new HandshakeOrder(options.hostId, options.time);
     this.#waiters = new Waiters(options.time);
     this.#plan = options.storage.plan;
-    this.paths = new PathFinder(this.#plan);
+    this.paths = new PathFinder(this.#plan, (host) => options.tcpRelay?.offers(host) === true);
   }
 
   get plan(): TunnelPlan | undefined {
@@ -218,6 +229,17 @@ export class Tunnel {
     }
   }
 
+  async #keepTcpPaths(): Promise<void> {
+    const { tcpRelay } = this.options;
+    const { tcpWishes } = this.paths;
+    if (tcpRelay === undefined || (tcpWishes.length === 0 && !this.#mayHaveTcpPaths)) return;
+    const paths = await tcpRelay.keep(tcpWishes, this.#plan?.keys.map(({ port }) => port) ?? []);
+    this.#mayHaveTcpPaths = tcpWishes.length > 0;
+    if (paths === undefined || this.#isStopped) return;
+    this.paths.setTcpPaths(paths);
+    this.#programNewPlan();
+  }
+
   #readLater(): void {
     const { time } = this.options;
     const plan = this.#programmed;
@@ -232,6 +254,7 @@ export class Tunnel {
       this.#noteHandshakes();
       this.#first.restartOverdue();
       this.#programNewPlan();
+      await this.#keepTcpPaths();
       this.#readLater();
     };
     this.#cancelReading = time.after(isSettled ? most : Math.min(most, soonMs), () => void read());

@@ -10,7 +10,7 @@ import {
   type KernelObject,
 } from '@skein/kernel';
 import { addressOfHex, hexOf } from '../address-text';
-import { acceptsClear, acceptsTunnel } from './paths';
+import { acceptsClear, acceptsTunnel, localAddressOf } from './paths';
 import type { Feature, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
 import { chainsIn, elementIn, filterChain, setsIn, tableWith, type TablePlace } from '../tables';
 import { dropStranger, families, familyOf, strangers, tags, underlayRules } from './underlay-rules';
@@ -123,7 +123,7 @@ export function tunnelFilter(vnis: readonly number[], settings: OverlaySettings)
 }
 
 function ofHost(vnis: readonly number[], settings: OverlaySettings): KernelObject[] {
-  const { vtep } = settings;
+  const vtep = localAddressOf(settings);
   const own = inHost('underlay', settings);
   const peerSets = families.flatMap(({ peers, type }) => setsIn(own, { [peers]: type }));
   const chains = {

@@ -12,7 +12,7 @@ import {
 import { leastIpv6Mtu } from '@skein/share';
 import { canonicalAddress, canonical, isIpv6, withPrefixLength } from '../address-text';
 import { bridgeName, gatewayMac, sourceName, tunnelVxlanName, vethName, vxlanName } from '../names';
-import { hasClearDevice, rowTo } from './paths';
+import { hasClearDevice, rowTo, localAddressOf } from './paths';
 import { routesUsedBy } from './routed';
 import type {
   Feature,
@@ -99,7 +99,11 @@ function vxlanDevices(item: NetworkItem, settings: OverlaySettings): KernelObjec
   ];
   return [
     ...(hasClearDevice(network)
-      ? device(vxlanName, { local: settings.vtep, ...gsoOf(settings) }, inHost(purpose, settings))
+      ? device(
+          vxlanName,
+          { local: localAddressOf(settings), ...gsoOf(settings) },
+          inHost(purpose, settings),
+        )
       : []),
     ...(hasTunnel
       ? device(tunnelVxlanName, { underlay: tunnelNetns(settings.netnsPrefix) }, inTunnel(settings))

@@ -3,7 +3,10 @@
 import type { TunnelRow } from '@skein/kernel';
 import { usesTunnel } from '@skein/share';
 import { tunnelVxlanName, vxlanName } from '../names';
-import type { NetworkItem, OverlayNetwork, RemoteHost } from '../share';
+import type { NetworkItem, OverlayNetwork, OverlaySettings, RemoteHost } from '../share';
+
+export const localAddressOf = ({ vtep, localAddress = vtep }: OverlaySettings): string =>
+  localAddress;
 
 /** Invariant (P9): an encrypted network has no device whose socket is in the underlay. */
 export function hasClearDevice({ encrypted, encryptionStage }: OverlayNetwork): boolean {

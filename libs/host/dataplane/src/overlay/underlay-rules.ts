@@ -8,6 +8,7 @@
 import { isQuotable } from '../link-match';
 import type { OverlaySettings } from '../share';
 import { filterChain, type Chains } from '../tables';
+import { localAddressOf } from './paths';
 
 /**
  * What the rules have found out about a packet. It is kept in the packet's priority, because the kernel clears the mark
@@ -42,7 +43,9 @@ export const strangers = 'sk-strangers';
 export const dropStranger = `counter name ${strangers} drop`;
 
 /** Returns the matches for packets in which a local container forges the address of a peer. */
-function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): string[] {
+function forgedSources(settings: OverlaySettings): string[] {
+  const { lacksFib, underlayVeth } = settings;
+  const vtep = localAddressOf(settings);
   const { header, peers } = familyOf(vtep);
   // Only on the kinds of links that containers are behind: other links may have asymmetric routes.
   const fromContainer = `meta iifkind { "bridge", "veth" } ${header} saddr`;
@@ -59,7 +62,8 @@ function forgedSources({ vtep, lacksFib, underlayVeth }: OverlaySettings): strin
  * The priority -300 is before connection tracking, and 300 after NAT.
  */
 export function underlayRules(settings: OverlaySettings): Chains {
-  const { vtep: local, vxlanPort } = settings;
+  const { vxlanPort } = settings;
+  const local = localAddressOf(settings);
   const { header, peers } = familyOf(local);
   const isVxlan = `udp dport ${vxlanPort}`;
   // A VXLAN device wraps an Ethernet frame, whose header stays readable; a socket's packet has none yet. Asking only for

@@ -1,6 +1,6 @@
 // The numbers and addresses of a network's egress routes. All hosts derive the same from the share.
 
-import { egressRouteTo, orderedEgressRoutes, type EgressRoute } from '@skein/share';
+import { egressRouteTo, orderedEgressRoutes, standInOf, type EgressRoute } from '@skein/share';
 import { markText, type Family } from '@skein/kernel';
 import { canonical } from '../address-text';
 import { marks } from '../marks';
@@ -123,7 +123,7 @@ export function egressChecksOf(
   hosts: readonly OverlayHost[],
   settings: OverlaySettings,
 ): EgressCheck[] {
-  const ownVtep = canonical(settings.vtep);
+  const ownVtep = standInOf(settings.self, hosts) ?? canonical(settings.vtep);
   const checks = plannedRoutes(network).flatMap((route) =>
     hosts
       .filter(({ id }) => route.hosts.includes(id))

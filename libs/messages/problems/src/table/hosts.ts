@@ -131,7 +131,7 @@ export const hostProblems = {
     remedy: 'Open the UDP ports of the overlay.',
     message: {
       vxlan: `${noFrames} (VXLAN)`,
-      wireguard: `${noFrames} (WireGuard); hosts behind NAT may need a relay: skein host relay HOST`,
+      wireguard: `${noFrames} (WireGuard)`,
     },
     steps: [{ run: 'skein firewall open {ports}', on: 'HOST' }],
     title: 'overlay',
@@ -146,6 +146,16 @@ export const hostProblems = {
     title: 'overlay',
     follows: ofPath.follows,
     followsOnHost: [...ofPath.followsOnHost, 'mtu_too_high', 'overlay_port_closed'],
+  },
+  path_slow: {
+    text: 'Hosts talk through a relay, or over TCP. That works, but is slower than a direct path.',
+    remedy: 'None is needed. For a faster path, do what the message says.',
+    message: {
+      relay: 'a relay carries the traffic of {pairs}: {reason}',
+      tcp: 'TCP carries the traffic of {pairs}: {reason}',
+    },
+    title: 'overlay',
+    isNote: true,
   },
   host_too_old: {
     severity: 'broken',
