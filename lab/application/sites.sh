@@ -4,7 +4,7 @@
 
 at_router() { nsenter --net="$world/router-$1" "${@:2}"; }
 
-# add_site SITE PUBLIC-ADDRESS: its router takes no connection from outside.
+# add_site SITE PUBLIC-ADDRESS [UPLINK]: its router takes no connection from outside. UPLINK is the bridge of another site.
 add_site() {
   touch "$world/router-$1"
   unshare --net="$world/router-$1" true
@@ -12,7 +12,7 @@ add_site() {
 link add lan-$1 type bridge
 link add wan-$1 type veth peer name wan netns $world/router-$1
 link add in-$1 type veth peer name lan netns $world/router-$1
-link set wan-$1 master br0 up
+link set wan-$1 master ${3:-br0} up
 link set in-$1 master lan-$1 up
 link set lan-$1 up
 END
@@ -29,6 +29,7 @@ table ip router {
   chain outbound { type nat hook postrouting priority 100; oifname wan masquerade; }
   chain others { type filter hook prerouting priority -400; }
   chain untracked { type filter hook prerouting priority -300; }
+  chain limits { type filter hook forward priority -1; }
   chain loss { type filter hook forward priority 0; }
 }
 END
@@ -53,6 +54,27 @@ set_ports() {
   [ "$2" = kept ] || flags=fully-random
   at_router "$1" nft "flush chain ip router outbound; add rule ip router outbound oifname wan masquerade $flags"
   set_address "$1" "$(at_router "$1" ip -o -4 address show dev wan | sed -E 's|.*inet ([0-9.]+).*|\1|')"
+}
+
+# limit SITE [RULE]: the router drops what matches. Without a rule, it drops nothing.
+limit() {
+  at_router "$1" nft "flush chain ip router limits${2:+; add rule ip router limits $2 drop}"
+}
+
+# behind_carrier SITE CARRIER ADDRESS: a new site whose router has this address in the site of its provider.
+behind_carrier() {
+  add_site "$1" "$3" "lan-$2"
+  at_router "$2" ip address replace "${3%.*}.254/24" dev lan
+  at_router "$1" ip route add default via "${3%.*}.254"
+}
+
+# only_ipv6 SITE NUMBER: the router is 3ffe:ffff::NUMBER outside, and its network is 3ffe:ffff:NUMBER::/64. That retired range
+# counts as public.
+only_ipv6() {
+  at_router "$1" sysctl -qw net.ipv6.conf.all.forwarding=1
+  at_router "$1" ip address add "3ffe:ffff::$2/64" dev wan nodad
+  at_router "$1" ip address add "3ffe:ffff:$2::1/64" dev lan nodad
+  at_router "$1" nft 'table ip6 router { chain closed { type filter hook forward priority 0; iifname wan ct state new drop; }; }'
 }
 
 # forward SITE ADDRESS [TCP-PORT]: without a port it forwards everything, as the 1:1 NAT of a cloud does.

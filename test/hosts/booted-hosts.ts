@@ -50,6 +50,10 @@ export class BootedHosts {
     });
   }
 
+  get package(): string {
+    return this.#package;
+  }
+
   /** Boots machines with Docker, the image `busybox` and the package. */
   async add(...ids: HostId[]): Promise<void> {
     await Promise.all(ids.map((host) => addSmallHost(this.hosts, host, this.#package)));

@@ -35,6 +35,8 @@ export class Hosts {
   readonly #script: string;
   readonly #guests = new Set<HostId>();
   readonly #off = new Set<HostId>();
+  /** The address, router and bridge of each host in a site. */
+  readonly #places = new Map<HostId, readonly string[]>();
   #env: NodeJS.ProcessEnv = process.env;
   #world: ChildProcess | undefined;
   /** Runs a command in the world. */
@@ -123,13 +125,17 @@ export class Hosts {
     succeeded(await this.#inWorld(this.#script, 'copy_host', original, copy, this.#options.system));
   }
 
+  /** From its next boot on, the host has this address in the site of `router`. */
+  putInSite(host: HostId, address: string, router: HostId): void {
+    this.#places.set(host, [address, '192.168.1.1', `lan-${router}`]);
+  }
+
   /** Resolves when systemd runs, not when its units do. */
   async boot(host: HostId, system = this.#options.system): Promise<void> {
     const { hasSites } = this.#options;
-    const place =
-      hasSites && host !== 'h1'
-        ? [privateAddressOf(host), '192.168.1.1', `lan-${host}`]
-        : [addressOf(host), internetAddress];
+    if (hasSites && host !== 'h1' && !this.#places.has(host))
+      this.putInSite(host, privateAddressOf(host), host);
+    const place = this.#places.get(host) ?? [addressOf(host), internetAddress];
     succeeded(await this.#inWorld(this.#script, 'boot', host, system, ...place));
     this.#off.delete(host);
     if (!hasSites) return;

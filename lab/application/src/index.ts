@@ -16,6 +16,7 @@ export {
   type Release,
 } from './earlier-releases';
 export { freshNames, runFresh, type FreshReport } from './fresh-machines';
+export { Homes, routerKinds, type RouterKind } from './homes';
 export { addSmallHost, busyboxArchive, joinCommandIn, versionsOf } from './host-setup';
 export { addressOf, Hosts, internetAddress, privateAddressOf, type HostId } from './hosts';
 export {

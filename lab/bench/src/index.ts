@@ -6,6 +6,7 @@ export { benchAll, type AllReport } from './all/bench-all';
 export { goalGroups, type GoalRow } from './all/goals';
 export type { BenchRun } from './bench-run';
 export type { BenchReport } from './bench-store';
+export { benchHomes } from './homes/bench-homes';
 export { benchCompose } from './compose/bench-compose';
 export { benchConfiguration } from './configuration/bench-configuration';
 export { benchDevices } from './devices/bench-devices';

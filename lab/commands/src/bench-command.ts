@@ -46,6 +46,8 @@ export async function bench(
       return (await import('./bench-rest')).benchRestCommand(settings);
     case 'compose':
       return (await import('./bench-compose')).benchComposeCommand(settings);
+    case 'homes':
+      return (await import('./bench-homes')).benchHomesCommand(settings);
     case 'store':
       return (await import('./bench')).benchStore(settings);
     case 'membership':

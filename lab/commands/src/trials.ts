@@ -42,6 +42,7 @@ const seeds = {
   etcd: 5,
   encryption: 5,
   outages: 10,
+  homes: 100,
 };
 /** The files `*.trial.test.ts` take over an hour together. They run in parts, so that a continued run repeats little. */
 const testFolders = {

@@ -2,6 +2,7 @@
 //
 // - `simulation.ts` is the core. `cluster`, `system` and `swim` each add processes, a workload and checkers.
 // - `outages` has the processes of `system`, with container runtimes that go on while no manager answers.
+// - `homes` has only the tunnels and the registry, between the routers of homes.
 // - `etcd` is a model of an etcd cluster, on which `system` can run too. A test compares it with etcd.
 // - The simulated processes run the product's own code on simulated ports: clock, timers, network, disk, kernel.
 // - Each seed draws its own conditions: kinds and frequency of faults, limits and sizes. Later all faults stop, and the remaining

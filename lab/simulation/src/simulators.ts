@@ -1,8 +1,10 @@
 // All simulators by the name used on the command line. `raft` is `cluster`, `ipam` and `encryption` are `system`, with a focus on one
 // part; `etcd` is `system` on an external etcd. `outages` has hosts that go on without managers.
+// `homes` has hosts behind routers of all kinds.
 
 import { plantedClusterFaults } from './cluster/planted-faults';
 import { simulateCluster } from './cluster/simulate-cluster';
+import { simulateHomes } from './homes/simulate-homes';
 import { simulateOutages } from './outages/simulate-outages';
 import type { SimulationResult, TraceOptions } from './simulation';
 import { simulateSwim } from './swim/simulate';
@@ -73,6 +75,7 @@ export const simulators: Readonly<Record<string, Simulator>> = {
     run: (seed, options) => simulateSystem(seed, { ...(options as object), focus: 'encryption' }),
     plantedFaults: plantedTunnelFaults,
   },
+  homes: { run: simulateHomes, plantedFaults: [] },
   outages: { run: simulateOutages, plantedFaults: [] },
   swim: {
     run: async (seed, options) => withDetail(await simulateSwim(seed, options)),

@@ -33,6 +33,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'kills',
         'configuration',
         'compose',
+        'homes',
         'devices',
       ]),
     )

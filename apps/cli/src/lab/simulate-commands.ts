@@ -25,7 +25,7 @@ export function registerSimulateCommands(program: SkeinCommand): void {
     .outputOptions()
     .addHelpText(
       'after',
-      '\nExamples:\n  skein simulate raft --seeds 1000\n  skein simulate raft --seed 42 --plant stale-reads\n  skein simulate cluster --seeds 500\n  skein simulate cluster --seed 7 --trace\n  skein simulate etcd --seeds 100\n  skein simulate outages --seeds 20' +
+      '\nExamples:\n  skein simulate raft --seeds 1000\n  skein simulate raft --seed 42 --plant stale-reads\n  skein simulate cluster --seeds 500\n  skein simulate cluster --seed 7 --trace\n  skein simulate etcd --seeds 100\n  skein simulate outages --seeds 20\n  skein simulate homes --seeds 100' +
         '\n  skein simulate swim --paper --quick\n  skein simulate swim --paper --seeds 3 --json' +
         '\n\n--paper runs five configurations and our own, 1 to 32 stalled members, three lengths of stall, four pauses' +
         '\nbetween: 864 runs of 128 members, some 25 minutes of one processor; --quick 36 runs, less than one.',
