@@ -129,12 +129,20 @@ export class HomeHost implements Machine {
     this.tunnel.programmed(plan, false);
   }
 
+  /** The nested device has a session with each peer whose relay has one. */
   private found(): Peer[] {
-    return [...this.sessions.values()].map(({ publicKey, endpoint, hasSession, receivedBytes }) => {
-      const status = { hasSession, receivedBytes, sentBytes: 0 };
-      const place = { netns, device: 'wg0', ...(endpoint && { endpoint }) };
-      return { kind: 'peer', ...place, publicKey, allowed: [], status };
-    });
+    return [...this.sessions].flatMap(
+      ([id, { publicKey, endpoint, hasSession, receivedBytes }]) => {
+        const peer = { kind: 'peer', netns, publicKey, allowed: [] } as const;
+        const relay = this.plan?.peers.find(({ host }) => host === id)?.relay ?? '';
+        const status = { hasSession, receivedBytes, sentBytes: 0 };
+        const nested = { ...status, hasSession: this.sessions.get(relay)?.hasSession === true };
+        return [
+          { ...peer, device: 'wg0', status, ...(endpoint && { endpoint }) },
+          { ...peer, device: 'wgr0', status: nested },
+        ];
+      },
+    );
   }
 
   /** Sends a ping or a handshake, and takes the answer. */
@@ -189,7 +197,9 @@ export class HomeHost implements Machine {
           const manager = managerOf(host)!;
           const answers = (to: string): boolean =>
             internet.send(this, to, true)?.machine === manager;
-          const returnTo = mayReturn ? endpoints.find(answers) : undefined;
+          const isTalking = this.sessions.get(host)?.hasSession === true;
+          const returnTo = mayReturn && isTalking ? endpoints.find(answers) : undefined;
+          if (returnTo !== undefined) this.connected.delete(host);
           return { publicKey, endpoint: manager.placeOverTcp, returnTo };
         });
       },

@@ -11,9 +11,9 @@ import { HomesRegistry } from './homes-registry';
 import { Internet, routerKinds, type Lan } from './internet';
 
 const limitsMs = { join: 10_000, change: 15_000, bestPath: 45_000 };
-/** A host that has just returned to UDP does not try that again for ten minutes. */
-const calmMs = 30_000;
-const changeCount = 8;
+/** A host that loses UDP again right after its return to it stays on TCP for ten minutes. */
+const calmMs = 15_000;
+const changeCount = 5;
 /** These retired ranges count as public. */
 const publicRange = { ipv4: '192.88.99.', ipv6: '3ffe:ffff::' };
 
