@@ -180,7 +180,6 @@ describeWherePossible(lacking, 'an egress host behind NAT', () => {
     new OutsideServer(world);
     await world.add('h1', 'h2', 'h3');
     const joining = joinCommandIn(await world.on('h1', `skein init --public-address ${h1}`));
-    await world.on('h1', 'skein host relay h1');
     await Promise.all([world.on('h2', joining), world.on('h3', joining)]);
     for (const [network, option] of Object.entries({
       safe: '--encrypted',

@@ -38,7 +38,7 @@ describeWherePossible(
       for (const host of ['h2', 'h3'] as const) await world.on(host, join);
       await world.on(
         'h1',
-        `skein host relay h1; skein network create proxy --policy deny
+        `skein network create proxy --policy deny
        skein policy allow proxy --from outside --to nginx --port 80
        skein policy allow proxy --from nginx --to service=app --port 80
        docker run -d --name nginx --restart always --stop-signal KILL --network proxy \\

@@ -62,25 +62,16 @@ describeWherePossible(await lackingWireguard(), 'two hosts behind NAT', () => {
     expect((await stack.call('GET', '/v1/networks/web')).body.effectiveMtu).toBe(1_390);
   });
 
-  it('need a relay when one gets a new address with random ports, as all tools advise', async () => {
+  it('need a relay when one gets a new address with random ports, as doctor advises', async () => {
     await putBehindNat('h3', '192.0.2.113', 'fully-random');
     // Unlike an installed one, this server takes minutes to drop the hosts' former connections.
     await stack.kill('nats');
     await stack.start('nats');
-    const lineOf = (text: string, part: string) =>
-      text.split('\n').find((line) => line.includes(part));
-    const adviceOf = (step: string, line = '') => advised(step, line, { HOST: 'h1' });
-    const commands = await eventually(async () => {
+    const command = await eventually(async () => {
       const printed = await printedByDoctor(stack);
-      return [
-        adviceOf('table/hosts: skein host relay', lineOf(printed, 'no frames pass')),
-        adviceOf('errors/path-remedy: skein host relay', lineOf(printed, 'through the tunnel')),
-      ];
+      return advised('errors/path-remedy: skein host relay', printed, { HOST: 'h1' });
     }, 120_000);
-    const tested = await stack.skein('cluster test --hosts h2,h3');
-    commands.push(adviceOf('cluster-test/verdicts: skein host relay', tested));
-    expect(new Set(commands).size).toBe(1);
-    await stack.skein(`${commands[0]}`.replace('skein ', ''));
+    await stack.skein(command.replace('skein ', ''));
     await untilPath('relayed');
   });
 

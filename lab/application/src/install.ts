@@ -67,7 +67,6 @@ async function initAndJoin(operator: Operator): Promise<string> {
   const join = joinCommandIn(printed);
   const created = elapsed();
   await hosts.outside('echo "$1" | sed -n /skein-recovery-/p >"$world/recovery-key"', printed);
-  if (sites) await operator.skein('host relay h1');
   await hosts.on('h2', join);
   await hosts.on('h3', join);
   const joined = elapsed();

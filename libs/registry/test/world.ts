@@ -29,7 +29,7 @@ import { hasExpired, stampOf, KeptShare } from '@skein/share';
 import { createMemoryStore, type MemoryStore } from '@skein/store-client/test';
 import { systemTime } from '@skein/machine';
 import type { Time } from '@skein/basics';
-import { domainOf, type Domain } from '../src/domain';
+import { domainOf, type Domain, type DomainOptions } from '../src/domain';
 import type { ProgramReply, ProgramRequest } from '../src/feeds/agent-programs';
 import type { Admit } from '../src/hosts/host-registry';
 import { ProblemList } from '../src/problems/problem-list';
@@ -157,6 +157,8 @@ export class World {
   isActive = true;
   /** Conditions for the registration of a host. */
   admit: Admit | undefined;
+  /** Takes effect with the next `takeOver`. */
+  managers: DomainOptions['managers'];
   /** Answers requests to agents, other than pushes. */
   askAgent: Messenger['request'] = () => Promise.reject(new SkeinError('unavailable', 'none'));
   domain!: Domain;
@@ -348,6 +350,7 @@ export class World {
         view,
         send: this.ipam.send,
         program: async (id, request) => this.agent(id).program(request),
+        managers: this.managers,
         admit: async (id, context) => this.admit?.(id, context),
         time,
         isActive: () => this.isActive,

@@ -71,6 +71,9 @@ describeWherePossible(
 
     it('join a home that has only port 443, and show no warning', async () => {
       await homes.addHome('h5', 'https');
+      await world.on('h1', 'skein join --no-use-443');
+      const refusal = await homes.join('h5', '!');
+      await world.on('h1', advised('machine/gateway-contact: skein init --use-443', refusal));
       expect(await joinAndTalk('h5')).toContain('only over HTTPS');
       await expectPath('h5 h2', 'relayed by h1 over TCP');
       await soon(async () => {

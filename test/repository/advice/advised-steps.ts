@@ -50,7 +50,7 @@ export function stringsIn(path: string, text: string): string[] {
 /** Returns the words of a command without its arguments, and its first option. */
 function wordsOf(line: string): string[] {
   const [name = '', ...rest] = line.replace(/[;|].*/, '').split(' ');
-  const option = rest.filter((word) => /^--?[a-z][a-z-]*$/.test(word)).slice(0, 1);
+  const option = rest.filter((word) => /^--?[a-z][a-z-]*(-\d+)?$/.test(word)).slice(0, 1);
   if (name === 'ip') return ['ip', 'rule'];
   if (name !== 'skein')
     return [name, ...rest.slice(0, 1).filter((word) => /^[a-z-]+$/i.test(word))];

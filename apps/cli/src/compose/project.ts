@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { listed } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { packTar } from 'modern-tar/fs';
-import { script } from '../ssh/ssh';
+import { script, ScriptFailure } from '../ssh/ssh';
 import { inputFiles } from './copied-files';
 import { composeNeeded, withLogins, type Login, type Logins } from './logins';
 import { findService, parseModel, type Model } from './model';
@@ -121,11 +121,10 @@ async function readModel(
         echo "$own"; echo all $(cat "$own/all"); tr '\n' '\t' <"$own/said"; printf '\n%s' "$model"`,
       archive,
     )
-    .catch((thrown: SkeinError) => {
-      const reason = thrown.message.replace(/^A command has failed on \S+ /, '');
-      if (reason === thrown.message) throw thrown;
+    .catch((thrown: unknown) => {
+      if (!(thrown instanceof ScriptFailure)) throw thrown;
       throw refusal(
-        `Compose on ${id} refuses the project: ${reason.replaceAll(ownPaths, '')}`,
+        `Compose on ${id} refuses the project: ${thrown.output.replaceAll(ownPaths, '')}`,
         'It reads the files of this machine, and no file that only a host has.',
       );
     });

@@ -33,6 +33,17 @@ export function script(
   return String.raw(parts, ...values.map((value) => [value].flat().map(word).join(' ')));
 }
 
+/** A script has ended with an error. `output` is the end of what it has printed. */
+export class ScriptFailure extends SkeinError {
+  constructor(
+    destination: string,
+    readonly output: string,
+  ) {
+    const hint = 'Remove the cause, and run this again.';
+    super('unavailable', `A command has failed on ${destination}: ${output}`, { hint });
+  }
+}
+
 /** A script that runs. */
 export interface Running {
   readonly input: Writable;
@@ -187,13 +198,8 @@ export class Ssh {
       return new SkeinError(own, `${destination}: ${message}`, { facts });
     }
     const reason = errors.trim().split(/\r?\n/).slice(-maxErrorLines).join('\n  ');
-    const [message, hint] =
-      code === sshFailed
-        ? [
-            `No connection to ${destination}`,
-            shellCommand`Check that \`ssh ${destination}\` works.`,
-          ]
-        : [`A command has failed on ${destination}`, 'Remove the cause, and run this again.'];
-    return new SkeinError('unavailable', `${message}: ${reason}`, { hint });
+    if (code !== sshFailed) return new ScriptFailure(destination, reason);
+    const hint = shellCommand`Check that \`ssh ${destination}\` works.`;
+    return new SkeinError('unavailable', `No connection to ${destination}: ${reason}`, { hint });
   }
 }

@@ -4,8 +4,7 @@
 import { SkeinError } from '@skein/errors';
 import { defaultTunnelPort } from '@skein/share';
 import { Place } from '../place';
-import { Simulation, type TraceOptions } from '../simulation';
-import type { SeedResult } from '../simulators';
+import { Simulation, type SimulationResult, type TraceOptions } from '../simulation';
 import { HomeHost } from './home-host';
 import { HomesRegistry } from './homes-registry';
 import { Internet, routerKinds, type Lan } from './internet';
@@ -17,9 +16,15 @@ const changeCount = 5;
 /** These retired ranges count as public. */
 const publicRange = { ipv4: '192.88.99.', ipv6: '3ffe:ffff::' };
 
+type HomesResult = Omit<SimulationResult, 'faultsByKind' | 'traceHash'> & {
+  readonly faultsByKind: Readonly<Record<Change, number>>;
+};
 type Change = 'address' | 'udp' | 'manager';
 
-export async function simulateHomes(seed: number, options: TraceOptions = {}): Promise<SeedResult> {
+export async function simulateHomes(
+  seed: number,
+  options: TraceOptions = {},
+): Promise<HomesResult> {
   const simulation = new Simulation<'P9' | 'P17' | 'best path'>(seed, options);
   const homes = new Homes(simulation);
   await homes.run();

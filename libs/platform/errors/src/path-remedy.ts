@@ -22,7 +22,7 @@ interface ProbedPath {
 }
 
 const silentTunnel = {
-  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openPorts('51830/udp 51831/udp')}`,
+  encrypted: `no frames arrive through the tunnel: check the firewalls for its two ports (UDP); ${openPorts('51830/udp 51831/udp')}; if hosts behind NAT have no relay, mark one: \`skein host relay HOST\``,
   relayed:
     'no frames arrive through the relay: both hosts must reach it, at its two tunnel ports (UDP) or at its gateway',
 };

@@ -36,11 +36,6 @@ const faults: [string, Fault, RegExp][] = [
     /pass between h2 and .*51830\/udp and 51831\/udp/,
   ],
   [
-    'no path across NAT',
-    (...ends) => ({ via: 'sites', isLost: touches('h2', ...ends) }),
-    /51830\/udp.*skein host relay/,
-  ],
-  [
     'a small MTU',
     (...ends) => (touches('h2', ...ends) ? { carriedMtu: 1_400 } : {}),
     /MTU of 1400, but Skein assumes 1500.*SKEIN_UNDERLAY_MTU=1400 .* on h2/,

@@ -2,7 +2,6 @@
 // since a host accepts the relayed packets of a peer from only one relay.
 
 import * as z from 'zod';
-import type { HostFact } from '../facts';
 
 /** Each host pings all relays, and reports on each. */
 export const maxReportedRelays = 16;
@@ -28,20 +27,27 @@ export const measuredPathsSchema = z.object({
 });
 export type MeasuredPaths = z.output<typeof measuredPathsSchema>;
 
-export const pathToRelay = (from: HostFact, relayId: string): RelayPath | undefined =>
+interface MeasuringHost {
+  readonly id: string;
+  readonly state: 'up' | 'down';
+  readonly isRelay?: true | undefined;
+  readonly paths?: MeasuredPaths | undefined;
+}
+
+export const pathToRelay = (from: MeasuringHost, relayId: string): RelayPath | undefined =>
   from.paths?.relays.find(({ host }) => host === relayId);
 
 /** In milliseconds of a round trip. Each is more than all that come before it, on both legs. */
 const penalties = { noRoundTrip: 1_000, tcp: 10_000, down: 100_000, silent: 1_000_000 };
 
 /** Two relays judge their path alike, so that neither uses the other while it is relayed itself. */
-function isSilent(host: HostFact, relay: HostFact): boolean {
+function isSilent(host: MeasuringHost, relay: MeasuringHost): boolean {
   const ofRelay = host.isRelay && pathToRelay(relay, host.id);
   return pathToRelay(host, relay.id)?.via === 'none' || ofRelay?.via === 'none';
 }
 
 /** The kernel of a relay forwards without its agent too (P4), so a measurement counts first. */
-function distance(host: HostFact, relay: HostFact): number {
+function distance(host: MeasuringHost, relay: MeasuringHost): number {
   if (isSilent(host, relay)) return penalties.silent;
   const path = pathToRelay(host, relay.id);
   if (path === undefined) return relay.state === 'up' ? penalties.noRoundTrip : penalties.down;
@@ -50,9 +56,9 @@ function distance(host: HostFact, relay: HostFact): number {
 
 /** `relays` are sorted by id. Undefined if there is none, or if one of the two relays for the other. */
 export function relayFor(
-  one: HostFact,
-  other: HostFact,
-  relays: readonly HostFact[],
+  one: MeasuringHost,
+  other: MeasuringHost,
+  relays: readonly MeasuringHost[],
 ): string | undefined {
   if (one.isRelay && !isSilent(other, one)) return undefined;
   if (other.isRelay && !isSilent(one, other)) return undefined;

@@ -2,11 +2,16 @@ import { describe, expect, it } from '@jest/globals';
 import { host, endpoint, network } from '../../test/changes';
 import { applyDelta } from '../../test/delta';
 import { canonicalJson, CommittedState, digestOf, emptyShare, type HostFact, type Share } from '..';
+import type { RelayPath } from './relays';
 
 const publicKey = `${'A'.repeat(43)}=`;
 const tunnel = { port: 51_830, keys: [{ publicKey, slot: 0 as const }] };
 const at = (id: string, vtep: string, fields: Partial<HostFact> = {}) =>
   host(id, { vtep, gossip: `${vtep}:7946`, features: ['encryption'], tunnel, ...fields });
+
+const udp = (id: string, rttMs: number): RelayPath => ({ host: id, via: 'udp', rttMs });
+const tcp = (id: string): RelayPath => ({ host: id, via: 'tcp', rttMs: 0 });
+const silent = (id: string): RelayPath => ({ host: id, via: 'none' });
 
 function world() {
   const state = new CommittedState();
@@ -61,6 +66,46 @@ describe('sites', () => {
     expect(peer('home', 'cloud')?.relay).toBe('open');
   });
 
+  it.each<[string, RelayPath[], RelayPath[], string]>([
+    [
+      'the nearer one',
+      [udp('hub', 100), udp('open', 20)],
+      [udp('hub', 0), udp('open', 40)],
+      'open',
+    ],
+    [
+      'one that both reach',
+      [udp('hub', 0), udp('open', 80)],
+      [silent('hub'), udp('open', 80)],
+      'open',
+    ],
+    ['UDP before TCP', [tcp('hub'), udp('open', 200)], [udp('hub', 0), udp('open', 200)], 'open'],
+    ['a measured one', [udp('open', 200)], [udp('open', 200)], 'open'],
+    ['the first of equal ones', [udp('hub', 0), udp('open', 0)], [], 'hub'],
+  ])('gives both hosts of a pair as their relay %s', (_, ofHome, ofCloud, relay) => {
+    const { state, peer } = world();
+    const measured = (id: string, relays: RelayPath[]) =>
+      host(id, { ...state.host(id), paths: { addresses: [], relays } });
+    state.apply([
+      at('hub', '192.0.2.9', { isRelay: true }),
+      at('open', '192.0.2.1', { isRelay: true }),
+    ]);
+    state.apply([measured('home', ofHome), measured('cloud', ofCloud)]);
+    expect([peer('home', 'cloud')?.relay, peer('cloud', 'home')?.relay]).toEqual([relay, relay]);
+  });
+
+  it('offers a host only the addresses of the families that it has', () => {
+    const { state, peer } = world();
+    const paths = { addresses: ['3fff::1'], relays: [] };
+    state.apply([
+      at('open', '192.0.2.1', { paths }),
+      at('six', '3fff:2::2', { publicPaths: 'encrypted' }),
+    ]);
+    expect(peer('six', 'open')?.keys[0]?.endpoints).toEqual(['[3fff::1]:51830']);
+    expect(peer('home', 'open')?.keys[0]?.endpoints).toEqual(['192.0.2.1:51830']);
+    expect(peer('six', 'home')?.keys[0]?.endpoints).toEqual([]);
+  });
+
   it('gives a relay no peers while there is one site', () => {
     const state = new CommittedState();
     state.apply([host('a', { features: [], isRelay: true }), host('b', { features: [] })]);
@@ -88,6 +133,7 @@ describe('sites', () => {
         publicAddress: [undefined, undefined, undefined, '198.51.100.1', '198.51.100.2'][below(5)],
         state: below(3) === 0 ? 'down' : 'up',
         ...(below(3) === 0 && { isRelay: true }),
+        paths: { addresses: [], relays: [[udp, tcp, silent][below(3)]!(`h${below(6)}`, 0)] },
         ...(below(3) === 0 && { tunnel: undefined }),
       });
       for (const [each, touched] of state.apply([

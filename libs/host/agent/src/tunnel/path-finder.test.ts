@@ -3,6 +3,7 @@ import type { Peer } from '@skein/kernel';
 import type { TunnelPeer } from '@skein/share';
 import type { TunnelPlan } from '@skein/dataplane';
 import { candidateMs, firstPrivateMs, PathFinder, silenceMs } from './path-finder';
+import { returnPauseMs, tcpAfterMs } from './path-finder';
 import { planTunnel } from './tunnel-plan';
 
 const [inside, outside] = ['10.0.0.2:51830', '198.51.100.2:51830'];
@@ -108,5 +109,45 @@ describe('PathFinder', () => {
     expect(step(2, [old, session('wg0', 1, outside, 'new')], rotating)).toBe(
       `direct new ${outside}`,
     );
+  });
+});
+
+describe('the path to a manager over TCP', () => {
+  const local = '127.0.0.1:40000';
+  const manager = peerWith(outside);
+
+  function overTcp() {
+    const paths = new PathFinder(undefined, () => true);
+    const observe = (now: number, ...found: Peer[]): string => {
+      paths.observe(own, [manager], found, now);
+      const wish = paths.tcpWishes.map(({ mayReturn }) => (mayReturn ? 'wished' : 'for long'));
+      return [paths.endpointOf('old'), paths.viaOf(manager, now) ?? 'open', ...wish].join(' ');
+    };
+    return { paths, observe };
+  }
+
+  it('is wanted when UDP has been silent, and kept while it works', () => {
+    const { paths, observe } = overTcp();
+    expect([observe(0), observe(tcpAfterMs)]).toEqual([
+      `${outside} open`,
+      `${outside} open wished`,
+    ]);
+    paths.setTcpPaths([{ publicKey: 'old', endpoint: local }]);
+    expect(observe(silenceMs)).toBe(`${local} none wished`);
+    expect(observe(silenceMs + 1, session('wg0', 1, local))).toBe(`${local} tcp wished`);
+  });
+
+  it('is kept by a new agent', () => {
+    expect(overTcp().observe(0, session('wg0', 1, local))).toBe(`${local} tcp wished`);
+  });
+
+  it('ends when UDP answers, and stays for long if that was in vain', () => {
+    const { paths, observe } = overTcp();
+    paths.setTcpPaths([{ publicKey: 'old', endpoint: local, returnTo: outside }]);
+    expect(observe(0, session('wg0', 1, local))).toBe(`${outside} udp`);
+    paths.setTcpPaths([]);
+    expect(observe(silenceMs, session('wg0', 1))).toBe(`${outside} none for long`);
+    for (const bytes of [2, 3]) observe(returnPauseMs + bytes, session('wg0', bytes, local));
+    expect(paths.tcpWishes).toMatchObject([{ mayReturn: true }]);
   });
 });

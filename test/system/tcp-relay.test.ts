@@ -1,3 +1,4 @@
+// Checks the promise P17.
 // Both ends of the relay over TCP, on the loopback interface.
 
 import { createSocket, type Socket } from 'node:dgram';
@@ -7,12 +8,10 @@ import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { Duplex } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from '@jest/globals';
 import { createCertificateAuthority, createServerCertificate } from '@skein/authority';
+import { ManagerPorts, openRelay, RelayServer } from '@skein/tcp-relay';
 import { eventually } from '@skein/waiting';
-import { ManagerPorts } from './manager-ports';
-import { PacketPath, type PathSettings } from './packet-path';
-import { maxQueuedBytes, PacketStream } from './packet-stream';
-import { openRelay } from './relay-client';
-import { RelayServer } from './relay-server';
+import { PacketPath, type PathSettings } from '../../libs/host/tcp-relay/src/packet-path';
+import { maxQueuedBytes, PacketStream } from '../../libs/host/tcp-relay/src/packet-stream';
 
 const manager = { address: '127.0.0.1' };
 const nowMs = Date.now();
