@@ -46,7 +46,7 @@ describeWherePossible(
 
     it('lead a published port to the second of them, and its answers back', async () => {
       await world.on('h3', 'echo second >/index.html; ip netns exec app busybox httpd -h /');
-      await world.on('h1', 'skein service publish web on-h3 8080:80');
+      await world.on('h1', 'skein service publish web on-h3 0.0.0.0:8080:80');
       const ask = (address: string): string => `timeout 2 busybox wget -qO- ${address}:8080`;
       await soon(async () => expect(await world.on('h2', ask('192.168.1.10'))).toBe('second'));
       await soon(async () => expect(await world.on('h2', ask(addressOf('h1')))).toBe('second'));
@@ -119,6 +119,7 @@ describeWherePossible(
 
     it('let a home that has only port 443 leave, with all its processes', async () => {
       await world.on('h5', 'skein leave --yes');
+      homes.members.splice(homes.members.indexOf('h5'), 1);
       await soon(() => world.on('h5', "! ps -eo args | grep 'tcp-rela[y]'"));
       expect(await world.on('h1', 'skein host list')).not.toContain('h5');
     });
