@@ -7,6 +7,7 @@ import {
   givenDnsName,
   givenPublicAddress,
   hostIdOf,
+  lastingAddress,
 } from './choices';
 
 const own = [
@@ -85,4 +86,18 @@ describe('a DNS name', () => {
     'is not %j',
     (given) => expect(() => givenDnsName(given)).toThrow('is not a name'),
   );
+});
+
+it.each([
+  ['2001:db8::7', '2001:db8::2'],
+  ['2001:db8::2', '2001:db8::2'],
+  ['fd00::1', 'fd00::1'],
+  ['192.0.2.1', '192.0.2.1'],
+])('a host that sends from %s gets the address %s', (source, address) => {
+  const table = [
+    'fd000000000000000000000000000001 02 40 00 80     eth0',
+    '20010db8000000000000000000000007 02 40 00 01     eth0',
+    '20010db8000000000000000000000002 02 40 00 00     eth0',
+  ];
+  expect(lastingAddress(source, table.join('\n'))).toBe(address);
 });

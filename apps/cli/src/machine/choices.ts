@@ -5,8 +5,8 @@ import { plainValue } from '@skein/basics';
 import { dnsNameSchema, maxManagerAddresses, nameSchema } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import type { HostDescription } from '@skein/install';
-import { formatAddress, parseAddress } from '@skein/ip';
-import { stderr } from '@skein/machine';
+import { addressFromBytes, formatAddress, parseAddress } from '@skein/ip';
+import { readOwnFile, stderr } from '@skein/machine';
 import type { ValuesOf } from '@skein/problems';
 import { invalidField } from '../framework/invalid-field';
 import type { PortOptions } from './ports';
@@ -40,6 +40,25 @@ export function ownAddresses(): (OwnAddress & { readonly mac: string })[] {
       .filter(({ address }) => !/^(127\.|169\.254\.|fe80:|::1$)/.test(address))
       .map(({ address, mac }) => ({ device, mac, address })),
   );
+}
+
+const ipv6Flags = { temporary: 0x01, deprecated: 0x20 };
+
+/**
+ * A machine sends from a temporary address of IPv6 if it has one, and replaces that each day.
+ * Returns the lasting one of the same network then. `table` is the text of /proc/net/if_inet6.
+ */
+export function lastingAddress(address: string, table?: string): string {
+  if (!address.includes(':')) return address;
+  const all = (table ?? readOwnFile('/proc/net/if_inet6')).match(/.+/g) ?? [];
+  const found = all.map((line) => {
+    const [hex = '', , , , flags = ''] = line.split(/ +/);
+    const isPassing = (parseInt(flags, 16) & (ipv6Flags.temporary | ipv6Flags.deprecated)) !== 0;
+    const own = formatAddress(addressFromBytes(Buffer.from(hex, 'hex')));
+    return { address: own, network: hex.slice(0, 16), isPassing };
+  });
+  const used = found.find((own) => own.address === address && own.isPassing);
+  return found.find((own) => own.network === used?.network && !own.isPassing)?.address ?? address;
 }
 
 /** Undefined while this machine has the host's address. */

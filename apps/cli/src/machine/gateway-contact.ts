@@ -3,8 +3,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { createSocket } from 'node:dgram';
+import { setDefaultResultOrder } from 'node:dns';
 import { request } from 'node:https';
-import { createConnection } from 'node:net';
+import { createConnection, isIPv6 } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   checkServerIdentity,
@@ -19,7 +20,7 @@ import { SkeinError } from '@skein/errors';
 import { hostAndPort, type Manager } from '@skein/install';
 import { ManagerPorts } from '@skein/tcp-relay';
 import { Api } from '../client/api';
-import { chooseAddress, ownAddresses } from './choices';
+import { chooseAddress, lastingAddress, ownAddresses } from './choices';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
@@ -29,6 +30,7 @@ const maxClockErrorMs = 300_000;
 const lostManagerMs = 2_000;
 /** A slow direct connection must not lose to the relay, which tells less about the path. */
 const directFirstMs = 2_000;
+const ipv4FirstMs = 500;
 const probeRounds = 3;
 const probeWaitMs = 500;
 
@@ -47,18 +49,26 @@ export interface Contact {
  */
 export async function contactCluster(token: ClusterToken, from?: string): Promise<Contact> {
   const others = new AbortController();
+  // The address that a host gets should last, and those of IPv6 often change.
+  setDefaultResultOrder('ipv4first');
+  const untilTurnOf = async (manager: string): Promise<void> => {
+    if (isIPv6(manager) && !token.addresses.every(isIPv6)) await delay(ipv4FirstMs);
+  };
   const direct = token.addresses.map(async (manager) => {
+    await untilTurnOf(manager);
     const url = `https://${hostAndPort(manager, token.port)}`;
     return greet({ url, manager, localAddress: from }, token, others.signal);
   });
   const refused = Promise.allSettled(direct);
   const relayed = token.addresses.map(async (manager) => {
     await Promise.race([refused, delay(directFirstMs, undefined, { signal: others.signal })]);
+    await untilTurnOf(manager);
     others.signal.throwIfAborted();
     return greetThroughRelay(manager, token, from, others.signal);
   });
   try {
-    return await Promise.any([...direct, ...relayed]);
+    const contact = await Promise.any([...direct, ...relayed]);
+    return { ...contact, ownAddress: from ?? lastingAddress(contact.ownAddress) };
   } catch (thrown) {
     const errors = (thrown as AggregateError).errors as Error[];
     const refusal = errors.find((each) => each instanceof SkeinError);

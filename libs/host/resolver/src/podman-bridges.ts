@@ -47,9 +47,9 @@ export class PodmanBridges {
     for (const known of this.#redirected.keys())
       if (!existsSync(known)) this.#redirected.delete(known);
     if (!existsSync(netns)) return;
-    this.#redirected.set(netns, servers.join());
     try {
       redirectToSkein(this.options.libc, netns, servers.filter(isIPv4), servers.filter(isIPv6));
+      this.#redirected.set(netns, servers.join());
     } catch (thrown) {
       this.options.failed('redirect the queries of a container', { netns, fault: String(thrown) });
     }

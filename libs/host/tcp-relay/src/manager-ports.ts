@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
 import { firstSuccess, type Way } from './first-success';
 import { loopback } from './packet-stream';
 import { joinStreams, type RelayAccess } from './protocol';
@@ -65,16 +66,25 @@ export class ManagerPorts {
     const gone = new AbortController();
     const giveUp = (): void => gone.abort();
     client.on('error', giveUp).on('close', giveUp);
+    // A server that restarts is found again at once, also while port 443 lets the relay wait.
+    let isRelayPending = true;
     const direct = (directPort === undefined ? [] : addressesOf(manager)).map(
       (host): Way<Opened> => ({
         afterMs: 0,
-        open: (signal) => openDirectly(host, directPort!, signal),
+        open: (signal) =>
+          repeatWhile(
+            () => isRelayPending,
+            () => openDirectly(host, directPort!, signal),
+            signal,
+          ),
       }),
     );
     const relayed: Way<Opened> = {
       afterMs: direct.length > 0 ? headStartMs : 0,
       open: (signal) =>
-        openRelay(manager, target, access, signal).then((relay) => ({ ...relay, relay })),
+        openRelay(manager, target, access, signal)
+          .then((relay) => ({ stream: relay.stream, relay }))
+          .finally(() => (isRelayPending = false)),
     };
     try {
       const { stream, relay } = await firstSuccess([...direct, relayed], gone.signal);
@@ -88,10 +98,26 @@ export class ManagerPorts {
   }
 }
 
+async function repeatWhile(
+  mayRepeat: () => boolean,
+  open: () => Promise<Opened>,
+  signal: AbortSignal,
+): Promise<Opened> {
+  for (;;) {
+    try {
+      return await open();
+    } catch (thrown) {
+      if (!mayRepeat()) throw thrown;
+      await delay(headStartMs, undefined, { signal });
+    }
+  }
+}
+
 /** Some firewalls accept each connection themselves. So only the server's first bytes count. */
 async function openDirectly(host: string, port: number, signal: AbortSignal): Promise<Opened> {
-  const socket = connect({ host, port, noDelay: true, signal }).on('error', () => undefined);
-  await once(socket, 'readable', { signal: AbortSignal.timeout(connectLimitMs) });
+  const socket = connect({ host, port, noDelay: true, signal, timeout: connectLimitMs });
+  socket.on('error', () => undefined).on('timeout', () => socket.destroy(new Error('no answer')));
+  await once(socket, 'readable');
   if (socket.readableLength === 0) throw new Error('the connection was closed');
-  return { stream: socket.unref() };
+  return { stream: socket.setTimeout(0).unref() };
 }
