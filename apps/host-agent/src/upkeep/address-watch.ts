@@ -16,10 +16,13 @@ export interface AddressWatchOptions {
 
 /** Looks at once, since an agent that starts without its address ends soon. */
 export function watchAddress(options: AddressWatchOptions): void {
-  const { hostId, folder, isAddressGone, save, after } = options;
+  lookAtAddress(options);
+  options.after(lookEveryMs, () => watchAddress(options));
+}
+
+export function lookAtAddress({ hostId, folder, isAddressGone, save }: AddressWatchOptions): void {
   // A host without a list was set up by hand. A manager follows an address only if it has a DNS name.
   const mayFollow = (): boolean =>
     folder.list?.managers.every(({ id, address }) => id !== hostId || isIP(address) === 0) === true;
   if (isAddressGone() && mayFollow()) save(() => folder.startUpkeep());
-  after(lookEveryMs, () => watchAddress(options));
 }

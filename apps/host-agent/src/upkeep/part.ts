@@ -7,7 +7,7 @@ import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
 import type { RemoteManagers } from '../nats/remote-managers';
 import { tunnelCheck } from '../underlay/underlay';
-import { watchAddress } from './address-watch';
+import { lookAtAddress, watchAddress, type AddressWatchOptions } from './address-watch';
 import { ManagerFolder } from './manager-folder';
 import { ManagerFollower } from './manager-follower';
 
@@ -21,20 +21,22 @@ export function upkeepPart(
   const folder = new ManagerFolder(identityDir);
   const addressFaults = tunnelCheck(vtep);
   let follower: ManagerFollower | undefined;
+  const watch: AddressWatchOptions = {
+    hostId,
+    folder,
+    isAddressGone: () => addressFaults().length > 0,
+    save: (write) => unsaved.save('the request for an upkeep', write),
+    after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
+  };
   return {
-    start: () =>
-      watchAddress({
-        hostId,
-        folder,
-        isAddressGone: () => addressFaults().length > 0,
-        save: (write) => unsaved.save('the request for an upkeep', write),
-        after: (delayMs, work) => void setTimeout(work, delayMs).unref(),
-      }),
+    start: () => watchAddress(watch),
     natsConnected: (connected) => {
       const messenger = remote?.withOwnServers(connected) ?? connected;
       follower = new ManagerFollower({ hostId, vtep, folder, messenger, unsaved, time, logger });
     },
     event: (event) => {
+      // A lost connection is the first sign of a lost address.
+      if (event.kind === 'natsChanged') lookAtAddress(watch);
       if (event.kind === 'managersListed') void follower?.answered(event.areNew);
       if (event.kind === 'dismissed')
         unsaved.save('the list of managers', () => folder.resign(hostId));

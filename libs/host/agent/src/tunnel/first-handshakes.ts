@@ -13,8 +13,11 @@ interface Awaited {
 
 /** After the peer was added. Longer than a round trip between continents. */
 const restartAfterMs = [500, 1_500];
-/** Behind NAT the other host restarts too, when both have turned to public addresses: each must open its own hole. */
-const punchAfterMs = [2_000];
+/**
+ * Between sites the other host restarts too. It may be the only one whose packets arrive, and when
+ * both have turned to public addresses, each must open its own hole.
+ */
+const punchAfterMs = [900, 2_000];
 /** Long enough for WireGuard's own second attempt. */
 const failedAfterMs = 7_000;
 
@@ -57,9 +60,7 @@ export class FirstHandshakes {
     }
   }
 
-  /** A relay stays, since other peers depend on it. */
   withoutRestarting(plan: TunnelPlan | undefined): TunnelPlan | undefined {
-    for (const { relay } of plan?.peers ?? []) if (relay) this.#restarting.delete(relay);
     if (plan === undefined || this.#restarting.size === 0) return plan;
     return { ...plan, peers: plan.peers.filter(({ host }) => !this.#restarting.has(host)) };
   }

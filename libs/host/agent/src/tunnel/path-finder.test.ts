@@ -146,6 +146,7 @@ describe('the path to a manager over TCP', () => {
     paths.setTcpPaths([{ publicKey: 'old', endpoint: local, returnTo: outside }]);
     expect(observe(0, session('wg0', 1, local))).toBe(`${outside} udp`);
     paths.setTcpPaths([]);
+    expect(observe(1, session('wg0', 1, local))).toBe(`${outside} udp`);
     expect(observe(silenceMs, session('wg0', 1))).toBe(`${outside} none for long`);
     for (const bytes of [2, 3]) observe(returnPauseMs + bytes, session('wg0', bytes, local));
     expect(paths.tcpWishes).toMatchObject([{ mayReturn: true }]);

@@ -21,6 +21,8 @@ export const firstPrivateMs = 1_000;
 export const tcpAfterMs = 3_000;
 /** UDP may answer the process, and yet not WireGuard's own port. Each try then costs a silence. */
 export const returnPauseMs = 600_000;
+/** After a return, a reading of the kernel may still have the former endpoint. */
+const returnMs = 3_000;
 
 /** A path over TCP that this host wants to a key of a manager. */
 export interface TcpWish extends PeerKey {
@@ -70,7 +72,7 @@ export class PathFinder {
   /** All by the manager's key. */
   #tcpPaths = new Map<string, TcpPath>();
   #tcpWishes: TcpWish[] = [];
-  #returnedAt = new Map<string, number>();
+  #returns = new Map<string, { readonly to: string; readonly at: number }>();
 
   /** `offersTcp`: whether this host may reach that one over TCP. */
   constructor(
@@ -129,26 +131,24 @@ export class PathFinder {
     }
     this.#pairs = pairs;
     this.#searches = searches;
-    this.#returnedAt = new Map([...this.#returnedAt].filter(([, at]) => now - at < returnPauseMs));
+    this.#returns = new Map([...this.#returns].filter(([, { at }]) => now - at < returnPauseMs));
   }
 
   /** Returns the search with the endpoint that the path over TCP asks for, and notes the wish. */
   #withTcp(search: Search, host: string, key: PeerKey, now: number): Search {
     const { publicKey } = key;
     const path = this.#tcpPaths.get(publicKey);
-    if (path?.returnTo !== undefined) {
-      this.#returnedAt.set(publicKey, now);
-      return { endpoint: path.returnTo };
-    }
+    if (path?.returnTo !== undefined) this.#returns.set(publicKey, { to: path.returnTo, at: now });
+    const { to, at: returnedAt = now } = this.#returns.get(publicKey) ?? {};
+    if (to !== undefined && now - returnedAt < returnMs) return { endpoint: to };
     const { endpoint, trial } = search;
     const isWanted = trial ? now - trial.silentSince >= tcpAfterMs : isOverTcp(endpoint);
     if (!isWanted) {
       // UDP has carried more than the last answer through the process, so the return has worked.
-      const isSettled = !trial && now - (this.#returnedAt.get(publicKey) ?? now) > 2 * silenceMs;
-      if (isSettled) this.#returnedAt.delete(publicKey);
+      if (!trial && now - returnedAt > 2 * silenceMs) this.#returns.delete(publicKey);
       return search;
     }
-    this.#tcpWishes.push({ ...key, host, mayReturn: !this.#returnedAt.has(publicKey) });
+    this.#tcpWishes.push({ ...key, host, mayReturn: to === undefined });
     return { ...search, endpoint: path?.endpoint ?? endpoint };
   }
 
