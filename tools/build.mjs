@@ -15,7 +15,8 @@ for (const app of readdirSync(`${root}apps`)) {
   if (existsSync(main)) entryPoints[app] = main;
 }
 // The worker threads of the Raft log, the history and netlink; the supervisor of a local cluster and its proxy to the outside; the proxy that holds Docker's
-// plugin calls while the agent restarts; the DNS resolver, the relay over TCP and the socket for proxies, which outlive the agent too.
+// plugin calls while the agent restarts; the DNS resolver, the relay over TCP and the socket for
+// proxies, which outlive the agent too.
 entryPoints['raft-log-worker'] = `${root}libs/consensus/raft-sqlite/src/log-worker.ts`;
 entryPoints['history-worker'] = `${root}apps/registry/src/history/history-worker.ts`;
 entryPoints['start-worker'] = `${root}libs/host/runtimes/src/docker/bridge/start-worker.ts`;

@@ -37,7 +37,10 @@ export const gatewayConfigSchema = z.object({
   tlsKey: z.string().min(1).optional(),
   /** JSON file with what machines get that run `skein join`. Without it, they are refused. */
   enrolmentFile: z.string().min(1).optional(),
-  /** The first of this manager's two ports for WireGuard, to which it relays packets that come over TCP. */
+  /**
+   * The first of this manager's two ports for WireGuard, to which it relays packets that come over
+   * TCP.
+   */
   tunnelPort: wholeNumber({ min: 1, max: 65_534 }).default(defaultTunnelPort),
   /** JSON file with what promoted hosts get. Without it, or without TLS, they are refused. */
   managerSecretsFile: z.string().min(1).optional(),

@@ -34,7 +34,10 @@ export const hostAgentConfigSchema = z.object({
   managers: jsonText().pipe(z.array(managerAddressSchema)).default([]),
   /** URL of a proxy, through which the relays over TCP are tried last. */
   httpsProxy: z.url({ protocol: /^https?$/ }).optional(),
-  /** Comma-separated `address:port` of this manager's gateway. Port 443 of each leads there while it is free. */
+  /**
+   * Comma-separated `address:port` of this manager's gateway. Port 443 of each leads there while it
+   * is free.
+   */
   httpsTargets: commaList().pipe(z.array(z.string().regex(/^([\d.]+|\[[\da-f:]+\]):\d+$/))),
   gossipPort: wholeNumber({ min: 1, max: 65_535 }).default(7_946),
   gossipPreset: oneOf(['lan', 'wan', 'local']).default('lan'),

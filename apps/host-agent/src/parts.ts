@@ -23,7 +23,7 @@ import { membershipPart } from './membership/part';
 import { namesPart } from './names/part';
 import { LateMessenger } from './nats/late-messenger';
 import { natsPart } from './nats/part';
-import { RemoteManagers } from './nats/remote-managers';
+import { RemoteManagers } from './upkeep/remote-managers';
 import { netlinkPart } from './netlink/part';
 import { probesPart } from './probes/part';
 import { problemsPart } from './problems/part';

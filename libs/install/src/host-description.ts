@@ -24,7 +24,10 @@ export const hostDescriptionSchema = z.object({
   publicAddress: z.string().optional(),
   /** Other hosts reach it by this name while it is a manager. */
   dnsName: z.string().optional(),
-  /** Further addresses of this machine, or names, at which hosts find its gateway while it is a manager. */
+  /**
+   * Further addresses of this machine, or names, at which hosts find its gateway while it is a
+   * manager.
+   */
   otherAddresses: z.array(z.string()).optional(),
   /** While it is a manager, its gateway also answers on port 443, unless a program has that. */
   uses443: z.literal(true).optional(),
@@ -119,7 +122,10 @@ export const entryOf = ({ id, address, otherAddresses }: Manager): Manager => ({
   ...(otherAddresses && { otherAddresses }),
 });
 
-/** Whether a router or a firewall may keep this host from the managers' ports, apart from one for TLS. */
+/**
+ * Whether a router or a firewall may keep this host from the managers' ports, apart from one for
+ * TLS.
+ */
 export const isRemoteWorker = (host: HostDescription): boolean =>
   host.role === 'worker' && (host.isBehindNat ?? host.isWide ?? host.isTunnelOnly) === true;
 

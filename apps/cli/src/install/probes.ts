@@ -23,7 +23,10 @@ export interface Path {
   readonly isNamed: boolean;
 }
 
-/** Only bash connects without a further program, and only its words tell a refusal from other errors. */
+/**
+ * Only bash connects without a further program, and only its words tell a refusal from other
+ * errors.
+ */
 const functions = `set +e; exec 2>/dev/null
   connects() { said=$(timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1); }
   answers() { connects "$@" || case $said in *refused*) ;; *) return 1 ;; esac; }

@@ -18,7 +18,9 @@ export class Reach {
     private readonly paths: readonly Path[],
   ) {}
 
-  /** Whether the machine itself has answered. A closed router answers pings, or refuses connections. */
+  /**
+   * Whether the machine itself has answered. A closed router answers pings, or refuses connections.
+   */
   isCertain(from: Machine, to: Machine, address: string | undefined): boolean {
     const { answers = [] } = this.#path(from, to, address) ?? {};
     const isNear = answers.includes('ping') && !crossesInternet(address!);
@@ -32,7 +34,9 @@ export class Reach {
     return crossesInternet(address) && (answers.length > 0 || from.hasProxy);
   }
 
-  /** A machine with a public address of IPv6 may be at home, so there only its own answer counts. */
+  /**
+   * A machine with a public address of IPv6 may be at home, so there only its own answer counts.
+   */
   mayBeManager(machine: Machine, address: string | undefined): boolean {
     if (address === undefined) return false;
     return this.machines.every((from) =>
@@ -42,7 +46,9 @@ export class Reach {
     );
   }
 
-  /** Returns the first of these addresses of the manager that the machine reaches, or else another. */
+  /**
+   * Returns the first of these addresses of the manager that the machine reaches, or else another.
+   */
   wayTo(from: Machine, manager: Machine, preferred: readonly string[]): Path | undefined {
     const addresses = [...preferred, ...manager.addresses.map(({ address }) => address)];
     const reached = addresses.find((address) => this.isLikely(from, manager, address));
@@ -84,7 +90,10 @@ export class Reach {
     return { lead, place: { ...place, dnsName } };
   }
 
-  /** Undefined if some machine has no way there. Certain answers count most, and then one address for all. */
+  /**
+   * Undefined if some machine has no way there. Certain answers count most, and then one address
+   * for all.
+   */
   #rating(lead: Machine, address: string): number | undefined {
     const others = this.machines.filter((machine) => machine !== lead);
     const ways = others.map((from) => ({ from, path: this.wayTo(from, lead, [address]) }));

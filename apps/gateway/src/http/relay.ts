@@ -4,7 +4,9 @@ import type { Server } from 'node:http';
 import { isRelayRequest, RelayServer } from '@skein/tcp-relay';
 import type { EnrolmentFile } from '../access/enrolment-file';
 
-/** Returns a function that closes the connections. A cluster that was set up by hand has no relay. */
+/**
+ * Returns a function that closes the connections. A cluster that was set up by hand has no relay.
+ */
 export function serveRelay(
   server: Server,
   enrolment: EnrolmentFile,

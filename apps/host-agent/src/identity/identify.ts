@@ -8,7 +8,7 @@ import { credentialsOf, type CommonConfiguration, type Identity } from '@skein/s
 import { systemTime } from '@skein/machine';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
-import type { RemoteManagers } from '../nats/remote-managers';
+import type { RemoteManagers } from '../upkeep/remote-managers';
 import { knownServers, ManagerFolder } from '../upkeep/manager-folder';
 import { HostIdentity } from './host-identity';
 import { IdentityFolder } from './identity-folder';

@@ -4,7 +4,9 @@ import { networkInterfaces } from 'node:os';
 import { address, formatAddress } from '@skein/ip';
 import { crossesInternet } from '@skein/share';
 
-/** Returns the public addresses of the other family. A private one would lead nowhere from outside. */
+/**
+ * Returns the public addresses of the other family. A private one would lead nowhere from outside.
+ */
 export function otherAddresses(vtep: string): string[] {
   const own = formatAddress(address(vtep));
   const link = Object.values(networkInterfaces()).find((all) =>

@@ -9,7 +9,7 @@ import type { HostPart } from '../host-part';
 import { machineId } from '../identity/machine-id';
 import type { LateMessenger } from './late-messenger';
 import { PublicAddress } from './public-address';
-import type { RemoteManagers } from './remote-managers';
+import type { RemoteManagers } from '../upkeep/remote-managers';
 
 export function natsPart(
   config: HostAgentConfig,

@@ -5,7 +5,7 @@ import type { HostState } from '@skein/agent';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
-import type { RemoteManagers } from '../nats/remote-managers';
+import type { RemoteManagers } from './remote-managers';
 import { tunnelCheck } from '../underlay/underlay';
 import { lookAtAddress, watchAddress, type AddressWatchOptions } from './address-watch';
 import { ManagerFolder } from './manager-folder';

@@ -1,4 +1,5 @@
-// A host with the agent's own tunnel and reports, on a model of WireGuard and of the relay over TCP.
+// A host with the agent's own tunnel and reports, on a model of WireGuard and of the relay over
+// TCP.
 
 import { PathReporter, pingEveryMs, Tunnel, type TcpRelay } from '@skein/agent';
 import { every, type Time } from '@skein/basics';

@@ -220,7 +220,9 @@ export class DesiredState {
     });
   }
 
-  /** Call before the share that has it. Undefined: the other hosts know this one by its own address. */
+  /**
+   * Call before the share that has it. Undefined: the other hosts know this one by its own address.
+   */
   setStandIn(standIn: string | undefined): void {
     const own = localAddressOf(this.#settings);
     this.setSettings({ vtep: standIn ?? own, localAddress: standIn && own });

@@ -38,7 +38,9 @@ export interface PathState {
 const tryUdpEveryMs = 5_000;
 /** Two pings of the agent are lost. */
 const udpSilenceMs = 5_000;
-/** WireGuard follows the packets that it gets. So it gets none from here while the agent turns it. */
+/**
+ * WireGuard follows the packets that it gets. So it gets none from here while the agent turns it.
+ */
 const handOverMs = 2_000;
 const reconnectMs = { from: 250, to: 4_000 };
 

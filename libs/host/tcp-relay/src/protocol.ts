@@ -25,7 +25,10 @@ export const isRelayRequest = ({ url = '' }: { readonly url?: string | undefined
 /** What a host needs besides the addresses of a manager. */
 export interface RelayAccess {
   readonly gatewayPort: number;
-  /** The first of the cluster. A machine that has yet to join has none, and reaches only the gateway. */
+  /**
+   * The first of the cluster. A machine that has yet to join has none, and reaches only the
+   * gateway.
+   */
   readonly gossipKey?: string | undefined;
   /** The URL of an HTTP proxy, which is tried last. */
   readonly proxy?: string | undefined;

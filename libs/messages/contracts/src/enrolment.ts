@@ -69,7 +69,10 @@ export type Enrolment = z.output<typeof enrolmentSchema>;
 export const enrolmentRequestSchema = checkJoinContract.request
   .omit({ publicAddress: true })
   .extend({
-    /** The gateway sends `portProbeText` to these UDP ports of the caller, which then knows that no firewall blocks them. */
+    /**
+     * The gateway sends `portProbeText` to these UDP ports of the caller, which then knows that no
+     * firewall blocks them.
+     */
     probePorts: z.array(portSchema).max(2).optional(),
   });
 export const portProbeText = 'skein port probe';

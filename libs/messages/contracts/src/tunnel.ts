@@ -40,7 +40,9 @@ export const reportPathsContract = registryContract('report-paths', {
   request: z.strictObject({
     host: idSchema,
     ...measuredPathsSchema.shape,
-    /** Those that have answered at their private addresses, in the tunnel and at the port of gossip. */
+    /**
+     * Those that have answered at their private addresses, in the tunnel and at the port of gossip.
+     */
     neighbors: z.array(idSchema).max(maxReportedNeighbors),
   }),
   speaker: 'host',

@@ -54,7 +54,9 @@ function distance(host: MeasuringHost, relay: MeasuringHost): number {
   return (path.rttMs ?? penalties.noRoundTrip) + (path.via === 'tcp' ? penalties.tcp : 0);
 }
 
-/** `relays` are sorted by id. Undefined if there is none, or if one of the two relays for the other. */
+/**
+ * `relays` are sorted by id. Undefined if there is none, or if one of the two relays for the other.
+ */
 export function relayFor(
   one: MeasuringHost,
   other: MeasuringHost,

@@ -61,7 +61,9 @@ export function standInOf(
   return own?.vtep.startsWith(standInPrefix) ? own.vtep : undefined;
 }
 
-/** Returns the fields in which the item of `peer` differs for this viewer because of their sites. */
+/**
+ * Returns the fields in which the item of `peer` differs for this viewer because of their sites.
+ */
 export function siteFields(
   viewer: HostFact,
   peer: HostFact,

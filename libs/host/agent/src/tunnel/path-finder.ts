@@ -3,7 +3,8 @@
 // Both hosts send to one candidate after the other all the time, which opens a hole in each NAT. A direct path works while WireGuard
 // receives bytes on it. That needs no agent at the other end, whose kernel answers the pings.
 //
-// The path to a manager that is silent by UDP leads through a process on this host, and on over TCP.
+// The path to a manager that is silent by UDP leads through a process on this host, and on over
+// TCP.
 
 import type { Peer } from '@skein/kernel';
 import type { RelayPath, TunnelPeer } from '@skein/share';

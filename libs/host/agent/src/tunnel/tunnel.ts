@@ -33,7 +33,9 @@ export interface TunnelStorage extends KeyStorage {
 /** Carries packets to the managers over TCP. */
 export interface TcpRelay {
   offers(host: string): boolean;
-  /** Keeps exactly these paths, for this host's ports. Undefined if that is in doubt. Never rejects. */
+  /**
+   * Keeps exactly these paths, for this host's ports. Undefined if that is in doubt. Never rejects.
+   */
   keep(wishes: readonly TcpWish[], ownPorts: readonly number[]): Promise<TcpPath[] | undefined>;
 }
 

@@ -7,7 +7,7 @@ import type { ManagerAddress } from '@skein/contracts';
 import type { Logger, Messenger } from '@skein/messaging';
 import { ManagerPorts, RelayProcess, type RelayAccess } from '@skein/tcp-relay';
 import type { HostAgentConfig } from '../host-agent.config';
-import { ManagerFolder } from '../upkeep/manager-folder';
+import { ManagerFolder } from './manager-folder';
 
 type NatsClient = Pick<Messenger, 'request' | 'servers' | 'useServers'>;
 
