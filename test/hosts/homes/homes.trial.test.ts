@@ -73,7 +73,7 @@ describeWherePossible(
       await homes.addHome('h5', 'https');
       await world.on('h1', 'skein join --no-use-443');
       const refusal = await homes.join('h5', '!');
-      await world.on('h1', advised('machine/gateway-contact: skein init --use-443', refusal));
+      await world.on('h1', advised('machine/gateway-contact: skein join --use-443', refusal));
       expect(await joinAndTalk('h5')).toContain('only over HTTPS');
       await expectPath('h5 h2', 'relayed by h1 over TCP');
       await soon(async () => {
@@ -89,7 +89,11 @@ describeWherePossible(
       world.hosts.startOutside([process.execPath, proxy, internetAddress, String(proxyPort)]);
       await homes.addHome('h6', 'kept-ports');
       await world.hosts.site('limit', 'h6', `iifname lan ip daddr != ${internetAddress}`);
-      await joinAndTalk('h6', `HTTPS_PROXY=${internetAddress}:${proxyPort}`);
+      const place = `${internetAddress}:${proxyPort}`;
+      const refusal = await homes.join('h6', `! HTTPS_PROXY=http://bob:wrong@${place}`);
+      expect(refusal).toContain(`${place}, wants a valid user and password`);
+      expect(refusal).not.toContain('wrong');
+      await joinAndTalk('h6', `HTTPS_PROXY=bob:p%40ss@${place}`);
       await expectPath('h6 h5', 'relayed by h1 over TCP');
     });
 

@@ -33,6 +33,8 @@ export async function matrix({ api, out }: Session) {
   out.show(found, () => [
     out.table(heads, rows, 'no hosts; a host registers when its agent starts'),
     pairs.some(({ path }) => path) && colors.dim('in brackets: the time since the last handshake'),
+    pairs.length < hosts.length * (hosts.length - 1) &&
+      colors.dim('a dot: not tested, as for hosts that have no containers in a common network'),
     ...reasonLines(found),
     ...faulty.map((pair) => textOf('path_broken', brokenPath(pair, hostOf))),
   ]);

@@ -145,7 +145,7 @@ function givenOtherAddress(given: string): string {
   if (isOwn || dnsNameSchema.safeParse(wanted).success) return wanted;
   throw invalidField(
     'other-address',
-    `'${given}' is neither an address of this machine nor a name`,
+    `expected a DNS name, or an address of this machine that other hosts reach, without a scheme or a port; not '${given}'`,
   );
 }
 

@@ -14,13 +14,13 @@ import {
   type PeerCertificate,
   type TLSSocket,
 } from 'node:tls';
-import { plainValue } from '@skein/basics';
 import { portProbeText, type ClusterToken } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import { hostAndPort, type Manager } from '@skein/install';
 import { ManagerPorts } from '@skein/tcp-relay';
 import { Api } from '../client/api';
 import { chooseAddress, lastingAddress, ownAddresses } from './choices';
+import { proxyFault, usableProxy } from './https-proxy';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
@@ -75,17 +75,16 @@ export async function contactCluster(token: ClusterToken, from?: string): Promis
     if (refusal !== undefined) throw refusal;
     const tried = token.addresses.map((address, at) => `${address} (${reasonOf(errors[at])})`);
     const ways =
-      " If it is behind NAT, run 'skein init --public-address ADDRESS' there, and use the token that this prints. If this machine may use only port 443, run 'skein init --use-443' there, or let the web server that has that port pass /skein-relay/ to the gateway.";
-    throw blocked(`${token.port}/tcp`, tried.join(', '), ways);
+      " If it is behind NAT, run 'skein init --public-address ADDRESS' there, and use the token that this prints. If this machine may use only port 443, run 'skein join --use-443' there, or let the web server that has that port pass /skein-relay/ to the gateway.";
+    const ofProxy = await proxyFault(token.addresses[0]!);
+    throw blocked(
+      `${token.port}/tcp`,
+      tried.join(', ') + (ofProxy ? `, and ${ofProxy}` : ''),
+      ways,
+    );
   } finally {
     others.abort();
   }
-}
-
-/** As curl reads it. */
-function proxyOfEnvironment(): string | undefined {
-  const given = plainValue(process.env['https_proxy'] || process.env['HTTPS_PROXY'] || '');
-  return given === '' ? undefined : given.includes('://') ? given : `http://${given}`;
 }
 
 async function greetThroughRelay(
@@ -94,7 +93,7 @@ async function greetThroughRelay(
   from: string | undefined,
   signal: AbortSignal,
 ): Promise<Contact> {
-  const proxy = proxyOfEnvironment();
+  const proxy = usableProxy();
   const ports = new ManagerPorts('gateway', { gatewayPort: token.port, proxy });
   const url = `https://${await ports.placeOf({ address: manager })}`;
   const { api } = await greet({ url, manager }, token, signal);

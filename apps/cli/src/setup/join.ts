@@ -32,7 +32,7 @@ import { checkPaths, demandWireguard, placementOf } from './join-paths';
 import { checkKernel, demandRootAndSystemd, routedPrefixes } from '../machine/machine-checks';
 import { checkManagerPrograms } from '../machine/manager-programs';
 import { choosePorts } from '../machine/ports';
-import { checkDnsName, checkMove, dnsNameOf, untilListed, waysOf } from './move';
+import { checkDnsName, checkMove, dnsNameOf, untilListed, waysOf, waysText } from './move';
 import { promoteOwnHost } from './own-promotion';
 import { connectRuntimes, findDocker } from './runtimes';
 import { Steps } from '../output/steps';
@@ -65,6 +65,7 @@ export async function join(out: Output, given: string | undefined, options: Join
     return steps.out.show({ ...result, warnings }, () => dryRunText(result));
   }
   if (setup.manager !== undefined) await untilListed(steps, managerApi(), setup.host, isMove);
+  for (const line of waysText(setup.host, options)) steps.done(line);
   const runtimes = await connectRuntimes(steps, await findDocker());
   if (options.manager === true) {
     const promotion = promoteOwnHost(hostId);

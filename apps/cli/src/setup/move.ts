@@ -59,6 +59,20 @@ export async function waysOf(
   return { otherAddresses, uses443, isTunnelOnly };
 }
 
+/** Returns a line for each of those options that was given. */
+export function waysText(host: HostDescription, options: HostOptions): string[] {
+  const { hostId, uses443, isTunnelOnly, otherAddresses } = host;
+  const subject = host.role === 'manager' ? hostId : `As a manager, ${hostId}`;
+  return [
+    options.otherAddress !== undefined &&
+      `${subject} has these other addresses: ${otherAddresses?.join(', ') ?? 'none'}`,
+    options.use443 !== undefined &&
+      `${subject} ${uses443 ? 'answers on port 443 while no program has it' : 'does not use port 443'}`,
+    options.tunnelOnly !== undefined &&
+      `${hostId} ${isTunnelOnly ? 'uses only the tunnel' : 'may talk in clear within its site'}`,
+  ].filter((line) => line !== false);
+}
+
 /** Returns the host as the options want it. Changes nothing. */
 export async function checkMove(
   steps: Steps,
