@@ -126,7 +126,10 @@ export class Homes {
   async #boot(host: HostId): Promise<void> {
     const { hosts } = this;
     const units = 'docker.service docker.socket containerd.service podman.socket';
-    await hosts.prepareDisk(host, `chroot . systemctl -q mask ${units}; rm -f usr/bin/podman`);
+    await hosts.prepareDisk(
+      host,
+      `chroot . systemctl -q mask ${units}; rm -f usr/bin/podman usr/bin/docker`,
+    );
     await hosts.boot(host);
     await hosts.outside('cp "$2" "$world/$1/root/root/skein.deb"', host, this.debianPackage);
     await hosts.on(host, 'dpkg -i /root/skein.deb; rm /root/skein.deb');

@@ -122,12 +122,7 @@ describeWherePossible(
     });
 
     it('let a home that has only port 443 leave, with all its processes', async () => {
-      process.stderr.write(
-        await world.on(
-          'h5',
-          'skein leave --yes 2>&1; sleep 2; sh -x /var/lib/skein-cleanup/skein-cleanup sweep 2>&1 | tail -20; cat /proc/$(pgrep -f tcp-rela[y])/cgroup || true',
-        ),
-      );
+      await world.on('h5', 'skein leave --yes');
       homes.members.splice(homes.members.indexOf('h5'), 1);
       await soon(() => world.on('h5', "! ps -eo args | grep 'tcp-rela[y]'"));
       expect(await world.on('h1', 'skein host list')).not.toContain('h5');
