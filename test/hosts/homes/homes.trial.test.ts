@@ -81,7 +81,7 @@ describeWherePossible(
         expect(printed).toContain('UDP from h5 to h1 gets no answer');
         expect(printed).not.toMatch(/^[!✘]/m);
       });
-      expect(await world.on('h5', 'skein doctor')).toContain('in order: manager h1');
+      expect(await world.on('h5', 'skein doctor')).toContain('all is well: manager h1');
     });
 
     it('join a home that has only a proxy', async () => {
