@@ -59,9 +59,12 @@ export async function contactCluster(token: ClusterToken, from?: string): Promis
     const url = `https://${hostAndPort(manager, token.port)}`;
     return greet({ url, manager, localAddress: from }, token, others.signal);
   });
-  const refused = Promise.allSettled(direct);
-  const relayed = token.addresses.map(async (manager) => {
-    await Promise.race([refused, delay(directFirstMs, undefined, { signal: others.signal })]);
+  const directEnds = Promise.allSettled(direct);
+  const relayed = token.addresses.map(async (manager, at) => {
+    await Promise.race([directEnds, delay(directFirstMs, undefined, { signal: others.signal })]);
+    // The gateway has answered, and would say the same through its relay.
+    const fault = await Promise.race([direct[at], undefined]).catch((thrown: unknown) => thrown);
+    if (fault instanceof SkeinError) throw fault;
     await untilTurnOf(manager);
     others.signal.throwIfAborted();
     return greetThroughRelay(manager, token, from, others.signal);
