@@ -225,7 +225,13 @@ describe('a machine with the token of `skein join`', () => {
     });
     await demandDatagrams(contact, [await freePort()], (probePorts) => enrol({ probePorts }));
     await expect(enrol({ manager: true })).rejects.toMatchObject({ code: 'forbidden' });
-    await expect(enrol({ vtep: '127.0.0.2' })).rejects.toMatchObject({ code: 'host_conflict' });
+    const taken = { ...host, token: token.joinToken, vtep: '127.0.0.2' };
+    // Behind NAT a machine may have the address of another host, but beside that host it may not.
+    await expect(enrol(taken)).resolves.toMatchObject({ needsTunnel: true });
+    const beside = await contactCluster(token, taken.vtep);
+    await expect(beside.api.post('/v1/enrolments', taken)).rejects.toMatchObject({
+      code: 'host_conflict',
+    });
     await admin.delete('/v1/join-tokens/{token}', { token: made.id });
     await expect(enrol()).rejects.toMatchObject({ code: 'join_token_revoked' });
     managed = { admin, secrets };
