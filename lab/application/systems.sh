@@ -18,8 +18,8 @@ host)
   ;;
 # A host with the distribution's own kernel, for QEMU.
 guest) base_kind=host packages='udev kmod initramfs-tools linux-image-amd64 wireguard-tools' ;;
-# The same for arm64, without an engine. The package for arm64 uses Debian's Node.
-arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static nodejs udev kmod initramfs-tools linux-image-cloud-arm64' ;;
+# The same for arm64, without an engine.
+arm64) packages='systemd systemd-sysv dbus procps iproute2 nftables iputils-ping busybox-static libatomic1 udev kmod initramfs-tools linux-image-cloud-arm64' ;;
 # A host for the examples of cloud-init and Ansible.
 cloud) base_kind=host packages='cloud-init ansible-core openssh-server openssh-client sudo curl' ;;
 # A host or a laptop with the programs that docs/getting-started uses.

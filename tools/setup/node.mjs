@@ -16,7 +16,7 @@ import { demandChecksum, run, SetupError } from './process.mjs';
 export const pinsFile = new URL('node-pins.json', import.meta.url);
 /** @type {Record<string, string[]>} By processor type: the packages of the Node in Skein's packages, each with its checksum. */
 export const nodePins = JSON.parse(readFileSync(pinsFile, 'utf8'));
-export const condaPlatforms = { x64: 'linux-64', arm64: 'linux-aarch64' };
+export const condaPlatforms = { x64: 'linux-64' };
 
 /** OpenSSL looks for its configuration and modules below this path, so it must be one that only root can write to. */
 const installedAt = '/usr/lib/skein/runtime';

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { dependenciesOf, unpackDebianPackages, withMissingLibraries } from './debian.mjs';
 import { natsPins, unpackNatsRelease, unpackPortableNats } from './nats.mjs';
 import { createCondaFolder, nodePins, unpackNode } from './node.mjs';
+import { nodeReleasePin, nodeReleaseRemedy, unpackNodeRelease } from './node-release.mjs';
 import { demandChecksum, isFile, onPath, root, run, SetupError } from './process.mjs';
 
 const tools = join(root, '.skein', 'tools');
@@ -139,6 +140,26 @@ const newerPrograms = Object.fromEntries(
   ]),
 );
 
+const condaNode = (name, arch) => ({
+  paths: [`${name}/bin/node`],
+  version: nodePins[arch].join('\n'),
+  sources: [
+    ["conda-forge's packages", async (temporary) => install(await unpackNode(arch, temporary), name)],
+  ],
+  remedy: 'Check your connection, and run this again.',
+});
+
+const makersNode = (name, arch) => ({
+  paths: [`${name}/bin/node`],
+  get version() {
+    return nodeReleasePin();
+  },
+  sources: [
+    ["Node's own build", async (temporary) => install(await unpackNodeRelease(arch, temporary), name)],
+  ],
+  remedy: nodeReleaseRemedy(arch),
+});
+
 /**
  * What the packages of `skein release` contain besides Skein. The names for the other processor type end with it, as in `node-26-arm64`.
  */
@@ -147,15 +168,7 @@ for (const arch of ['x64', 'arm64']) {
   const [node, nats] = ['node-26', 'nats-portable'].map((name) =>
     arch === process.arch ? name : `${name}-${arch}`,
   );
-  if (arch in nodePins) {
-    const unpack = async (temporary) => install(await unpackNode(arch, temporary), node);
-    packagedPrograms[node] = {
-      paths: [`${node}/bin/node`],
-      version: nodePins[arch].join('\n'),
-      sources: [["conda-forge's packages", unpack]],
-      remedy: 'Check your connection, and run this again.',
-    };
-  }
+  packagedPrograms[node] = arch in nodePins ? condaNode(node, arch) : makersNode(node, arch);
   // It needs no library of its machine. Debian's mirrors drop a version when the next one arrives; then the makers' build is used.
   packagedPrograms[nats] = {
     paths: [`${nats}/nats-server`],

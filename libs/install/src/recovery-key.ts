@@ -47,6 +47,10 @@ const publicHalfOf = (key: KeyObject): string =>
 export const recoveryKeyIdOf = (publicKey: string): string =>
   createHash('sha256').update(publicKey).digest('hex').slice(0, 8);
 
+/** Returns the key with this id from a text that has several. */
+export const recoveryKeyIn = (text: string, id: string): string | undefined =>
+  text.matchAll(new RegExp(keyPattern, 'g')).find(([, own]) => own === id)?.[0];
+
 export function createRecoveryKey(secret = randomBytes(lengths.secret)): RecoveryKey {
   const publicKey = publicHalfOf(privateKeyOf(secret));
   const id = recoveryKeyIdOf(publicKey);

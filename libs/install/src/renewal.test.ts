@@ -24,6 +24,13 @@ describe('the renewal of a manager', () => {
     expect(await renewed(setup, nowMs + 300 * dayMs)).toEqual(setup);
   });
 
+  it('keeps all certificates valid if the clock goes back, even to 1970', async () => {
+    const { access, manager } = setup;
+    const all = [access.ca, manager.secrets.issuer.certificate, manager.certificate.certificate];
+    expect(all.map((pem) => Date.parse(new X509Certificate(pem).validFrom))).toEqual([0, 0, 0]);
+    expect(await renewed(setup, 0)).toEqual(setup);
+  });
+
   it.each([310, 500, -2])('gives a valid certificate after %i days', async (days) => {
     const atMs = nowMs + days * dayMs;
     const { manager } = await renewed(setup, atMs);

@@ -8,7 +8,6 @@ import {
   renameSync,
   rmSync,
   statSync,
-  symlinkSync,
 } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { digestOf, filesBelow, put, readJson, writeTar, type Job, type Package } from './job';
@@ -22,7 +21,6 @@ export async function makeDebianPackage(job: Job, program: ProgramTree): Promise
   const root = join(job.work, program.architecture, 'debian');
   const home = join(root, installedAt);
   cpSync(program.folder, home, { recursive: true, verbatimSymlinks: true });
-  if (!program.hasNode) symlinkSync('../../bin/node', join(home, 'node'));
   rmSync(join(home, 'skein'));
   const launch = `SKEIN_HOME=${installedAt} exec ${installedAt}/node --no-warnings ${installedAt}/dist/cli.js "$@"`;
   put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${useCache}\n${launch}\n`);
@@ -105,12 +103,10 @@ async function putCompletions({ run }: Job, root: string): Promise<void> {
 }
 
 function putControl({ home, build }: Job, root: string, program: ProgramTree): void {
-  const { description, engines } = readJson<{ description: string; engines: { node: string } }>(
-    home,
-    'package.json',
-  );
+  const { description } = readJson<{ description: string }>(home, 'package.json');
   const files = filesBelow(root);
-  const forNode = program.hasNode ? [] : [`nodejs (${engines.node.replace('>=', '>= ')})`];
+  // conda-forge's Node brings its libraries, and Node's own build needs this one.
+  const forNode = program.architecture === 'arm64' ? ['libatomic1'] : [];
   const control = {
     Package: 'skein',
     // Debian sorts a build before its release only with `~`.

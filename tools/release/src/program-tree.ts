@@ -16,18 +16,14 @@ import {
 export interface ProgramTree {
   readonly folder: string;
   readonly architecture: Architecture;
-  /** False if no Node is pinned for this processor type. The machine must then have one. */
-  readonly hasNode: boolean;
   readonly components: readonly Component[];
 }
 
 type Clone = { readonly home: string; readonly run: Run };
 
-/** The path of the pinned Node for a processor type, in Node's words. Undefined if none is pinned. */
-export async function pinnedNode(clone: Clone, arch: string): Promise<string | undefined> {
-  const pins = readJson<object>(clone.home, 'tools/setup/node-pins.json');
-  return arch in pins ? provided(clone, 'node-26', arch) : undefined;
-}
+/** Returns the path of the pinned Node for a processor type, in Node's words. */
+export const pinnedNode = (clone: Clone, arch: string): Promise<string> =>
+  provided(clone, 'node-26', arch);
 
 function provided({ home, run }: Clone, name: string, arch: string): Promise<string> {
   const wanted = arch === process.arch ? name : `${name}-${arch}`;
@@ -42,16 +38,16 @@ export async function copyBuild({ home, run }: Job, folder: string, arch: string
 export async function makeProgramTree(job: Job, architecture: Architecture): Promise<ProgramTree> {
   const arch = nodeArchitectures[architecture];
   const folder = join(job.work, architecture, 'skein');
-  await copyBuild(job, folder, arch);
   const node = await pinnedNode(job, arch);
+  await copyBuild(job, folder, arch);
   const parts = {
     nats: dirname(await provided(job, 'nats-portable', arch)),
-    ...(node !== undefined && { runtime: dirname(dirname(node)) }),
+    runtime: dirname(dirname(node)),
   };
   const filter = (path: string): boolean => !['PINNED', 'README.md'].includes(basename(path));
   for (const [place, from] of Object.entries(parts))
     cpSync(from, join(folder, place), { recursive: true, filter });
-  if (node !== undefined) symlinkSync('runtime/bin/node', join(folder, 'node'));
+  symlinkSync('runtime/bin/node', join(folder, 'node'));
 
   const places = ['dist', ...Object.keys(parts)].map((place) => join(folder, place));
   const components = places.flatMap((place) => readJson<Component[]>(place, 'components.json'));
@@ -61,7 +57,7 @@ export async function makeProgramTree(job: Job, architecture: Architecture): Pro
   put(join(folder, 'LICENSES.txt'), `==== Skein ${job.build.version}\n\n${texts.join('\n')}`);
   setModes(folder);
   const koffi = koffiBuild(folder, arch);
-  return { folder, architecture, hasNode: node !== undefined, components: [...components, koffi] };
+  return { folder, architecture, components: [...components, koffi] };
 }
 
 /** koffi's addon for one processor type is a package of its own, under the license of koffi. */

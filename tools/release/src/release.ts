@@ -65,7 +65,7 @@ export async function makeRelease(options: ReleaseOptions): Promise<Release> {
     throw new SkeinError('invalid_request', message, { field: 'folder' });
   }
   // Other releases of Node compress to other bytes.
-  const node = (await pinnedNode(clone, process.arch)) ?? process.execPath;
+  const node = isQuick ? process.execPath : await pinnedNode(clone, process.arch);
   if (!isQuick) {
     // The existing build may be older than the last commit or its tag, which decide the version.
     step('build');

@@ -1,10 +1,13 @@
 // skein cluster recovery-key: shows or replaces the key that decrypts the cluster's keys in backups. The store has only its public half.
 
+import { existsSync } from 'node:fs';
 import { colors } from '@skein/cli-output';
 import { keys, SkeinError } from '@skein/contracts';
 import { createRecoveryKey, recoveryKeyIdOf, type RecoveryKey } from '@skein/install';
+import { readText, replaceFile, stderr } from '@skein/machine';
 import type { Api } from '../client/api';
-import { demandConsent, type Session } from '../framework/session';
+import { invalidField } from '../framework/invalid-field';
+import { canAsk, demandConsent, type Session } from '../framework/session';
 
 const key = keys.recoveryKey;
 const withoutRecoveryKey =
@@ -15,10 +18,23 @@ export async function storedRecoveryKey(api: Api): Promise<string | undefined> {
   return (await api.get('/v1/kv', { key })).kvs[0]?.value;
 }
 
-export async function replaceRecoveryKey(api: Api): Promise<RecoveryKey> {
+/** `file` gets the key as a further line before the cluster uses it. */
+export async function replaceRecoveryKey(api: Api, file?: string): Promise<RecoveryKey> {
   const made = createRecoveryKey();
+  if (file !== undefined) {
+    const before = existsSync(file) ? readText(file, 'save-recovery-key') : '';
+    replaceFile(file, `${before}${made.text}\n`, { mode: 0o600 });
+  }
   await api.post('/v1/kv/txn', { success: [{ type: 'put', key, value: made.publicKey }] });
   return made;
+}
+
+/** Reads the file if one is given. */
+export async function askRecoveryKey(file: string | undefined, id?: string): Promise<string> {
+  if (file !== undefined) return readText(file, 'recovery-key-file');
+  if (canAsk()) return stderr.ask(id === undefined ? 'Recovery key: ' : `Recovery key ${id}: `);
+  const which = id === undefined ? '' : `; it must have key ${id}`;
+  throw invalidField('recovery-key-file', `required without a terminal${which}`);
 }
 
 export const recoveryKeyLines = (text: string): string[] => [

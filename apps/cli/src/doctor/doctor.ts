@@ -28,7 +28,7 @@ import { failed, findingOf, passed, type Finding } from './finding';
 import { clusterNotes, firewallNotes } from './notes';
 import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
 import { limitMs } from './time-limits';
-import { checkServices } from './unit-checks';
+import { checkPackage, checkServices } from './unit-checks';
 
 export async function doctor({ api: { address }, out }: Session, options: { all?: boolean }) {
   // With a context or SKEIN_URL, the cluster may be another one than that of this host.
@@ -43,6 +43,7 @@ export async function doctor({ api: { address }, out }: Session, options: { all?
       await Promise.all([
         examined('address', checkAddress),
         examined('host', () => (host ? examineHost(api, host) : examineFromOutside(api))),
+        examined('package', async () => (host ? checkPackage(host) : [])),
         examined('engines', checkEngines),
         examined('settings', async () => checkSettings()),
       ]),

@@ -1,9 +1,10 @@
-// The part of `skein doctor` that looks at the systemd units of this machine.
+// The part of `skein doctor` that looks at the package and the systemd units of this machine.
 
 import { tryOr } from '@skein/basics';
 import { unitsOf, type HostDescription } from '@skein/install';
 import { readText } from '@skein/machine';
 import { agentUnit, loggedError } from '../client/local-agent';
+import { partialStates } from '../machine/dpkg';
 import { lostManagerPorts } from '../machine/ports';
 import { outputOf } from '../machine/programs';
 import { failed, type Finding } from './finding';
@@ -79,4 +80,10 @@ export async function checkServices(host: HostDescription): Promise<Finding[]> {
   const names = listed(stopped.map(({ unit }) => unit));
   const values = { units: names, verb, maskedUnits: maskedAmong(stopped) };
   return [failed(check, 'service_stopped.stopped', values, about), ...findings];
+}
+
+export async function checkPackage({ hostId }: HostDescription): Promise<Finding[]> {
+  const state = await outputOf('dpkg-query', '--show', '--showformat=${db:Status-Status}', 'skein');
+  if (state === undefined || !partialStates.includes(state)) return [];
+  return [failed('package', 'package_unfinished', { state }, { hosts: [hostId] })];
 }

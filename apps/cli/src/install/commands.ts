@@ -6,7 +6,7 @@ import type { SkeinCommand } from '../framework/skein-command';
 export function registerInstallCommands(program: SkeinCommand): void {
   program
     .command('install')
-    .description('create, extend or upgrade a cluster on these machines, over SSH')
+    .description('create, extend, upgrade or restore a cluster on these machines, over SSH')
     .argument(
       '<hosts...>',
       'USER@HOST[:PORT], or names that ssh knows; the user is root or has sudo',
@@ -20,6 +20,9 @@ export function registerInstallCommands(program: SkeinCommand): void {
       '1',
       '3',
     ])
+    .option('--restore', 'all managers are lost: restore the newest backup on these machines')
+    .option('--backup <file>', 'restore this backup')
+    .option('--recovery-key-file <file>', 'for a restore; - is standard input; default: ask')
     .option('--dry-run', 'only show the plan')
     .yesOption()
     .examples(

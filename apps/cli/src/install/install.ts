@@ -1,22 +1,25 @@
-// skein install: looks at machines over SSH, shows a plan, and then creates, extends or upgrades
-// their cluster.
+// skein install: looks at machines over SSH, shows a plan, and then creates, extends, upgrades
+// or restores their cluster.
 
 import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { succeeds } from '@skein/basics';
 import type { Output } from '@skein/cli-output';
-import { recoveryKeyLines } from '../backup/recovery-key';
+import { askRecoveryKey, recoveryKeyLines } from '../backup/recovery-key';
 import { reportText } from '../cluster/traffic-check';
 import { invalidField } from '../framework/invalid-field';
 import { demandConsent } from '../framework/session';
 import { checkFailed } from '../machine/machine-checks';
 import { hasProgram } from '../machine/programs';
 import { Steps } from '../output/steps';
+import { givenBackup, newestBackup } from './backups';
 import { hostsOf, Installation } from './installation';
 import { ensureContext } from './own-context';
 import { describePackage, packageSource, versionOfPackages } from './packages';
-import { demandDifferentNames, existingManager, needsInit, planFor, planLines } from './plan';
+import { planFor, planLines } from './plan';
+import { demandDifferentNames } from './refusals';
+import { startingPoint } from './starting-point';
 import { destinationOf, Ssh } from '../ssh/ssh';
 import { pathsFrom, type Path } from './probes';
 import { survey, type Machine } from './survey';
@@ -24,6 +27,9 @@ import { survey, type Machine } from './survey';
 export interface InstallOptions {
   readonly package?: readonly string[];
   readonly managers?: string;
+  readonly restore?: boolean;
+  readonly backup?: string;
+  readonly recoveryKeyFile?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -32,10 +38,8 @@ type Connections = ReadonlyMap<Machine, Ssh>;
 
 export async function install(out: Output, typed: readonly string[], options: InstallOptions) {
   const destinations = new Set(typed.flatMap((text) => text.match(/[^\s,]+/g) ?? text));
-  for (const file of options.package ?? []) {
-    if (!succeeds(() => accessSync(file, constants.R_OK)) || !statSync(file).isFile())
-      throw invalidField('package', `cannot read the file '${file}'`);
-  }
+  for (const file of options.package ?? []) demandReadable('package', file);
+  if (options.backup !== undefined) demandReadable('backup', options.backup);
   if (!(await hasProgram('ssh')))
     throw checkFailed('ssh is not on PATH', "Install OpenSSH's client.");
   const steps = new Steps(out);
@@ -62,6 +66,11 @@ export async function install(out: Output, typed: readonly string[], options: In
   }
 }
 
+function demandReadable(option: string, file: string): void {
+  if (!succeeds(() => accessSync(file, constants.R_OK)) || !statSync(file).isFile())
+    throw invalidField(option, `cannot read the file '${file}'`);
+}
+
 function summaryOf({ architecture, version, host }: Machine): string {
   const skein = version === undefined ? 'without Skein' : `Skein ${version}`;
   return [architecture, skein, ...(host ? [`a ${host.role}`] : [])].join(', ');
@@ -70,15 +79,20 @@ function summaryOf({ architecture, version, host }: Machine): string {
 async function makePlan(connections: Connections, version: string, options: InstallOptions) {
   const machines = [...connections.keys()];
   demandDifferentNames(machines);
-  const manager = existingManager(machines);
-  const hosts = needsInit(manager, machines) ? [] : await hostsOf(connections.get(manager!)!);
+  const start = startingPoint(machines, options.restore === true || options.backup !== undefined);
+  const hosts = start.kind === 'running' ? await hostsOf(connections.get(start.manager)!) : [];
+  const backup =
+    start.kind === 'lost' ? await findBackup(connections, start.clusterId, options) : undefined;
   const paths: Path[] = [];
   // One after the other, since sshd refuses many connections at a time.
   for (const [machine, ssh] of connections)
     paths.push(...(await pathsFrom(ssh, machine, machines)));
   const managers = options.managers === undefined ? undefined : Number(options.managers);
-  return { hosts, plan: planFor({ machines, paths, version, hosts, managers }) };
+  return { hosts, plan: planFor({ machines, start, paths, version, hosts, managers, backup }) };
 }
+
+const findBackup = (connections: Connections, clusterId: string, { backup }: InstallOptions) =>
+  backup === undefined ? newestBackup(connections, clusterId) : givenBackup(backup, clusterId);
 
 async function installOn(connections: Connections, steps: Steps, options: InstallOptions) {
   const { out } = steps;
@@ -98,6 +112,8 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
     if (!machines.some(({ name }) => name === id))
       steps.warn(`${id} is not named, and keeps its release`);
   }
+  if (plan.restore === undefined && (options.restore ?? options.backup) !== undefined)
+    steps.warn(`${plan.lead.name} is a manager, so nothing is restored`);
   const lines = planLines(plan, version);
   const planText = ['', 'The plan:', ...lines.map((line, at) => `  ${at + 1}. ${line}`), ''];
   if (options.dryRun === true)
@@ -105,7 +121,8 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
   out.note(planText.join('\n'));
   if (!(await demandConsent('Carry out this plan?', options.yes))) return;
 
-  const installation = new Installation(plan, { steps, version, sshOf, packageFor });
+  const typedKey = plan.restore && (await askRecoveryKey(options.recoveryKeyFile));
+  const installation = new Installation(plan, { steps, version, sshOf, packageFor, typedKey });
   await installation.carryOut();
   const logins = Object.fromEntries(machines.map(({ name, destination }) => [name, destination]));
   const context = await ensureContext(sshOf(plan.lead), logins, steps);

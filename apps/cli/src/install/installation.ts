@@ -7,6 +7,7 @@ import {
   backupFolder,
   hostDescriptionSchema,
   ownEntryOf,
+  recoveryKeyIn,
   type HostDescription,
 } from '@skein/install';
 import { NotYet, poll, within } from '../client/poll';
@@ -14,8 +15,9 @@ import { quorumMargin } from '../cluster/quorum';
 import type { Opening } from '../firewall/openings';
 import { portsToOpen } from '../machine/ports';
 import type { Steps } from '../output/steps';
+import { bringBackup, broughtBackupPath } from './backups';
 import { installPackage, type Package } from './packages';
-import type { Plan } from './plan';
+import type { Plan, Restore } from './plan';
 import { connectsTo } from './probes';
 import type { ManagerPlace } from './reach';
 import type { Ssh } from '../ssh/ssh';
@@ -30,7 +32,18 @@ interface Needs {
   readonly version: string;
   readonly sshOf: (machine: Machine) => Ssh;
   readonly packageFor: (machine: Machine) => Promise<Package>;
+  /** The recovery key for a restore. */
+  readonly typedKey: string | undefined;
 }
+
+/** The part of the result of `init` and `join` that both have. */
+interface SetUp {
+  readonly warnings: readonly string[];
+}
+
+/** The installation opens the firewall after `init` or `join`, when the ports are chosen. */
+const firewallOptions = ({ hasFirewall }: Machine): string[] =>
+  hasFirewall ? ['--no-firewall-check'] : [];
 
 /** Waits for a gateway that restarts. */
 export const hostsOf = (manager: Ssh): Promise<HostView[]> =>
@@ -54,13 +67,14 @@ export class Installation {
   }
 
   async carryOut(): Promise<void> {
-    const { installs, upgrades, init, joins, promotions } = this.plan;
+    const { installs, restore, upgrades, init, joins, promotions } = this.plan;
     for (const machine of installs) await this.#install(machine);
+    if (restore !== undefined) await this.#restore(restore);
     if (upgrades.length > 0) await this.#upgrade();
     if ((init ?? joins[0] ?? promotions[0]) === undefined) return;
     await this.#lead.run(`mkdir -p /etc/skein; umask 077; touch ${unfinishedPath}`);
-    if (init !== undefined) await this.#step('creating the cluster', this.#init(init));
-    if (this.plan.newAddresses.length > 0) await this.#step('adding addresses', this.#offer());
+    if (init !== undefined) await this.#step('creating the cluster', this.#create(init));
+    if (restore === undefined) await this.#offerAddresses();
     const needsHttps = await this.#needsHttps();
     if (needsHttps) await this.#useHttps([this.plan.lead, ...this.plan.otherManagers]);
     for (const machine of joins) await this.#step(`adding ${machine.name}`, this.#join(machine));
@@ -79,7 +93,7 @@ export class Installation {
     const keys = await this.#lead.run(`[ ! -e ${unfinishedPath} ] || cat ${unfinishedPath}`);
     if (keys === '') return undefined;
     const { id } = await this.#lead.skein<{ id: string }>(['cluster', 'recovery-key']);
-    return keys.split('\n').find((key) => key.startsWith(`skein-recovery-${id}-`));
+    return recoveryKeyIn(keys, id);
   }
 
   async finish(): Promise<void> {
@@ -97,7 +111,7 @@ export class Installation {
     const { name, host } = machine;
     const done = () =>
       host ? `Upgraded ${name} to ${version}` : `Installed Skein ${version} on ${name}`;
-    await steps.run(`installing on ${name}`, installPackage(sshOf(machine), found), done);
+    await steps.run(`installing on ${name}`, installPackage(sshOf(machine), machine, found), done);
   }
 
   async #upgrade(): Promise<void> {
@@ -154,28 +168,51 @@ export class Installation {
   }
 
   /** The recovery key is saved on the host, since this process may end before it has shown it. */
-  async #init({ address, publicAddress, dnsName }: ManagerPlace): Promise<string> {
+  async #create(place: ManagerPlace): Promise<string> {
+    await this.#init(place, ['--save-recovery-key', unfinishedPath]);
+    return `Created the cluster on ${this.plan.lead.name}`;
+  }
+
+  async #restore({ place, backup, lost, workers }: Restore): Promise<void> {
+    const { steps, sshOf, typedKey } = this.needs;
+    const brought = bringBackup(backup.path, backup.machine && sshOf(backup.machine), this.#lead);
+    await steps.out.progress('copying the backup', brought);
+    const options = ['--restore', broughtBackupPath, '--recovery-key-file', '-'];
+    const done = () => `Restored the cluster on ${this.plan.lead.name}`;
+    await steps.run('restoring the cluster', this.#init(place, options, typedKey), done);
+    await this.#offerAddresses();
+    for (const worker of workers) {
+      const back = () => `${worker.name} is back`;
+      await steps.run(`bringing back ${worker.name}`, this.#joinWithToken(worker, []), back);
+    }
+    for (const id of lost) {
+      // The cluster removes a host only when it has found that it is down.
+      const removed = patiently(() => this.#lead.skein(['host', 'remove', id, '--yes']));
+      await steps.run(`removing ${id}`, removed, () => `Removed the lost manager ${id}`);
+    }
+  }
+
+  async #init(place: ManagerPlace, options: readonly string[], input?: string): Promise<void> {
     const { lead } = this.plan;
-    const outside = [
+    const { address, publicAddress, dnsName } = place;
+    const command = [
+      ...['init', '--address', address, ...options, ...firewallOptions(lead)],
       ...(publicAddress === undefined ? [] : ['--public-address', publicAddress]),
       ...(dnsName === undefined ? [] : ['--dns-name', dnsName]),
     ];
-    const output = await this.#lead.run(
-      shellCommand`result=$(skein init --json --address ${address} ${outside})
-        echo "$result" | grep -o 'skein-recovery-[^"]*' >>${unfinishedPath} || true; echo "$result"`,
-    );
-    const { tokenId, warnings } = JSON.parse(output) as { tokenId: string; warnings: string[] };
+    const { tokenId, warnings } = await this.#lead.skein<SetUp & { tokenId: string }>(command, input);
     await this.#lead.skein(['host', 'token', 'revoke', tokenId]);
     await this.#openFirewall(lead, []);
     this.#warn(lead, warnings);
-    return `Created the cluster on ${lead.name}`;
   }
 
-  async #offer(): Promise<string> {
+  async #offerAddresses(): Promise<void> {
     const { lead, newAddresses } = this.plan;
+    if (newAddresses.length === 0) return;
     const all = [...(lead.host?.otherAddresses ?? []), ...newAddresses];
-    await this.#lead.skein(['join', '--other-address', all.join()]);
-    return `Hosts reach ${lead.name} at ${newAddresses.join(', ')} too`;
+    const offered = this.#lead.skein(['join', '--other-address', all.join()]);
+    const done = () => `Hosts reach ${lead.name} at ${newAddresses.join(', ')} too`;
+    await this.needs.steps.run('adding addresses', offered, done);
   }
 
   /** Only now can it be measured, since the gateway runs and its firewall is open. */
@@ -202,13 +239,17 @@ export class Installation {
     const { ports } = await descriptionOn(this.#lead);
     // `join` tries these two ports.
     await this.#openFirewall(machine, [`${ports.gossip}/udp`, `${ports.vxlan}/udp`]);
+    await this.#joinWithToken(machine, firewallOptions(machine));
+    await this.#openFirewall(machine, []);
+    return `Added ${machine.name}`;
+  }
+
+  async #joinWithToken(machine: Machine, options: readonly string[]): Promise<void> {
     const create = ['host', 'token', 'create', '--ttl', '15m'];
     const { clusterToken } = await this.#lead.skein<{ clusterToken: string }>(create);
     const ssh = this.needs.sshOf(machine);
-    const { warnings } = await ssh.skein<{ warnings: string[] }>(['join', '-'], clusterToken);
-    await this.#openFirewall(machine, []);
+    const { warnings } = await ssh.skein<SetUp>(['join', '-', ...options], clusterToken);
     this.#warn(machine, warnings);
-    return `Added ${machine.name}`;
   }
 
   async #promote(machine: Machine): Promise<string> {
@@ -228,12 +269,9 @@ export class Installation {
       this.#warn(machine, [`Save the rules of ${firewall}, or a boot closes Skein's ports again`]);
   }
 
-  #warn({ name, hasFirewall }: Machine, warnings: readonly string[]): void {
+  #warn({ name }: Machine, warnings: readonly string[]): void {
     const { steps } = this.needs;
-    for (const warning of warnings) {
-      const isOpenedSince = hasFirewall && warning.includes('skein firewall open');
-      const line = `${name}: ${warning}`;
-      if (!isOpenedSince && !steps.warnings.includes(line)) steps.warn(line);
-    }
+    for (const line of warnings.map((warning) => `${name}: ${warning}`))
+      if (!steps.warnings.includes(line)) steps.warn(line);
   }
 }

@@ -3,6 +3,7 @@ import { defaultPorts, type HostDescription } from '@skein/install';
 import { planFor, planLines, type Situation } from './plan';
 import { destinationOf } from '../ssh/ssh';
 import type { Answer, Path } from './probes';
+import { startingPoint } from './starting-point';
 import type { Machine } from './survey';
 
 const version = '0.9.0';
@@ -15,6 +16,8 @@ function machine(name: string, address: string, more: Partial<Machine> = {}): Ma
     packageKind: 'deb',
     freeMib: 9_000,
     isUp: false,
+    isHeld: false,
+    isDpkgInterrupted: false,
     isUnfinished: false,
     hasProxy: false,
     hasRuntime: true,
@@ -66,7 +69,9 @@ function linesFor(machines: Machine[], more: Partial<Situation> = {}): string {
   const hosts = machines
     .filter(({ host }) => host)
     .map(({ name, version }) => ({ id: name, version }));
-  const plan = planFor({ machines, paths: pathsOf(machines), version, hosts, ...more });
+  const start = more.start ?? startingPoint(machines);
+  const known = { paths: pathsOf(machines), version, hosts: start.kind === 'running' ? hosts : [] };
+  const plan = planFor({ machines, start, ...known, ...more });
   return planLines(plan, version).slice(0, -1).join('; ');
 }
 
@@ -106,6 +111,17 @@ describe('the plan', () => {
       'finishes an interrupted promotion',
       [member(1, 2, { isUnfinished: true }), ...oneManager.slice(1)],
       /^Make managers of h2, h3$/,
+    ],
+    ['needs nothing on arm64', [server(1, { architecture: 'arm64' })], /^Install .*; Create/],
+    [
+      'says that it upgrades a held package',
+      [member(1, 1, { ...old, isHeld: true })],
+      /^Replace the held package on h1, and hold it again; Back/,
+    ],
+    [
+      'finishes the work of dpkg first',
+      [server(1, { isDpkgInterrupted: true })],
+      /^Let dpkg finish its interrupted work on h1; Install/,
     ],
     ['repeats an interrupted init', [member(1, 1, { isUnfinished: true })], /^Create/],
     ['repeats an interrupted join', [member(1, 1), member(2, 1, { isUp: false })], /^Add h2$/],
@@ -169,6 +185,25 @@ describe('the plan', () => {
     expect(linesFor(machines, { paths: pathsOf(machines, answers) })).toMatch(lines);
   });
 
+  it.each<[string, Machine[], boolean, RegExp]>([
+    [
+      'restores on a reinstalled manager',
+      [server(9), server(1), member(2, 1)],
+      false,
+      /; Restore the cluster on h1, at 192.0.2.1, from .* on h2. .*; Bring back h2; Add h9/,
+    ],
+    [
+      'restores on a new machine if it is told that the managers are lost',
+      [member(4, 3, old), server(9)],
+      true,
+      /on h9, at .*; Remove the lost managers: h1, h2, h3; Bring back h4; Back .* other: h4$/,
+    ],
+  ])('%s', (_, machines, isAsked, lines) => {
+    const backup = { machine: machines.find(({ host }) => host), path: 'backup', takenAt: 0 };
+    const start = startingPoint(machines, isAsked);
+    expect(linesFor(machines, { start, backup })).toMatch(lines);
+  });
+
   it('takes no public address that has not answered', () => {
     const paths = pathsOf([vps, atHome], () => []);
     expect(() => linesFor([vps, atHome], { paths })).toThrow('None of these hosts is reached');
@@ -193,7 +228,8 @@ describe('the plan', () => {
     ['the name of another host', [member(1, 1), server(2)], { hosts: [{ id: 'h2' }] }],
     ['Too few hosts can be managers', [server(1), server(2), atHome], { managers: 3 }],
     ['only 20 MiB free', [server(1, { freeMib: 20 })], {}],
-    ['lacks Node.js 26', [server(1, { architecture: 'arm64', nodeVersion: 'v20.19.2' })], {}],
+    ['lost its managers (h1), and none of these machines has a backup', [server(1), member(2, 1)], {}],
+    ['none of its managers is named', [server(1), member(4, 3)], {}],
     ['has the processor armhf', [server(1, { architecture: 'armhf' })], {}],
   ])('is refused with "%s"', (text, machines, more) => {
     expect(() => linesFor(machines, more)).toThrow(text);

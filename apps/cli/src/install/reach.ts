@@ -55,18 +55,18 @@ export class Reach {
     return this.#path(from, manager, reached);
   }
 
-  /** Whether port 443 may be the machine's only way to the gateway at the end of this path. */
-  mayNeedHttps({ hasProxy }: Machine, { answers }: Path): boolean {
-    return !answers.includes('gateway') && (answers.includes('https') || hasProxy);
+  existingManager(manager: Machine): Lead {
+    const { address, publicAddress, dnsName } = manager.host!;
+    return new Lead(manager, { address, publicAddress, dnsName }, this);
   }
 
   /** Prefers a machine that all others reach at an address of its own to one behind 1:1 NAT. */
-  firstManager(): { readonly lead: Machine; readonly place: ManagerPlace } {
+  firstManager(candidates: readonly Machine[]): Lead {
     const { machines } = this;
-    const direct = machines.flatMap((lead) =>
+    const direct = candidates.flatMap((lead) =>
       lead.addresses.map(({ address }) => ({ lead, place: { address } as ManagerPlace })),
     );
-    const translated = machines.flatMap((lead) => {
+    const translated = candidates.flatMap((lead) => {
       const { addresses, outsideAddress: publicAddress } = lead;
       if (!addresses[0] || !publicAddress) return [];
       return { lead, place: { address: addresses[0].address, publicAddress } };
@@ -81,13 +81,13 @@ export class Reach {
     const [best] = rated.sort((one, other) => other.rating - one.rating);
     if (best === undefined) {
       throw checkFailed(
-        `None of these hosts is reached by all the others: ${machines.map(({ name }) => name).join(', ')}`,
+        `None of these hosts is reached by all the others: ${candidates.map(({ name }) => name).join(', ')}`,
         'Add a host with a public address, and open its port 8480/tcp. If they share a network, allow SSH or ping between them.',
       );
     }
     const { lead, place } = best;
     const dnsName = this.#nameOf(lead, place.publicAddress ?? place.address);
-    return { lead, place: { ...place, dnsName } };
+    return new Lead(lead, { ...place, dnsName }, this);
   }
 
   /**
@@ -118,5 +118,50 @@ export class Reach {
     return this.paths.find(
       (path) => path.from === from.name && path.to === to.name && path.address === address,
     );
+  }
+}
+
+/** The manager that runs the commands for the cluster, and the paths of the others to it. */
+export class Lead {
+  readonly #offered: readonly string[];
+
+  constructor(
+    readonly machine: Machine,
+    readonly place: ManagerPlace,
+    private readonly reach: Reach,
+  ) {
+    this.#offered = [place.publicAddress ?? place.address, ...(machine.host?.otherAddresses ?? [])];
+  }
+
+  /** Returns the address that a machine has or gets in the cluster. */
+  addressOf(machine: Machine): string | undefined {
+    if (machine === this.machine) return this.place.address;
+    return machine.host?.address ?? this.#pathFrom(machine)?.source;
+  }
+
+  /** Returns the addresses at which these machines reach it, and which it does not offer yet. */
+  addressesLackingFor(machines: readonly Machine[]): string[] {
+    const used = new Set(machines.flatMap((machine) => this.#pathFrom(machine)?.address ?? []));
+    return [...used.difference(new Set([...this.#offered, this.place.address]))];
+  }
+
+  /** Whether port 443 may be the machine's only way to the gateway. */
+  mayNeedHttps(machine: Machine): boolean {
+    const answers = this.#pathFrom(machine)?.answers;
+    if (answers === undefined || answers.includes('gateway')) return false;
+    return answers.includes('https') || machine.hasProxy;
+  }
+
+  mayPromote(machine: Machine): boolean {
+    return this.reach.mayBeManager(machine, this.addressOf(machine));
+  }
+
+  isBehindNat(machine: Machine): boolean {
+    const isReached = this.reach.isCertain(this.machine, machine, this.addressOf(machine));
+    return !isReached && !this.mayPromote(machine);
+  }
+
+  #pathFrom(machine: Machine): Path | undefined {
+    return this.reach.wayTo(machine, this.machine, this.#offered);
   }
 }

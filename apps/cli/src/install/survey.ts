@@ -2,10 +2,13 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIPv4 } from 'node:net';
+import { tryOr } from '@skein/basics';
 import { dnsNameSchema } from '@skein/contracts';
 import { hostDescriptionSchema, type HostDescription } from '@skein/install';
 import { crossesInternet } from '@skein/share';
+import * as z from 'zod';
 import { candidatesOf, hostIdOf, isLocalDevice, type OwnAddress } from '../machine/choices';
+import { partialStates } from '../machine/dpkg';
 import { checkFailed } from '../machine/machine-checks';
 import { outputOf } from '../machine/programs';
 import type { Ssh } from '../ssh/ssh';
@@ -22,7 +25,10 @@ export interface Machine {
   readonly packageKind: 'deb' | 'archive';
   /** Of Skein. Undefined if it is not installed, or only in part. */
   readonly version?: string | undefined;
-  readonly nodeVersion?: string | undefined;
+  /** apt must not upgrade Skein there by itself. */
+  readonly isHeld: boolean;
+  /** apt does nothing there until dpkg has finished its work. */
+  readonly isDpkgInterrupted: boolean;
   readonly host?: HostDescription | undefined;
   readonly isUp: boolean;
   readonly isUnfinished: boolean;
@@ -45,16 +51,18 @@ const factsScript = `set +e; exec 2>/dev/null
   has() { command -v $1 >/dev/null; }
   echo name $(uname -n)
   echo architecture $(dpkg --print-architecture || uname -m)
-  echo node $(node --version)
-  echo free $(df -Pm /var/tmp /usr /opt | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)
-  echo keys $(cut -d ' ' -f 2 /etc/ssh/ssh_host_*_key.pub)
+  echo free $(df -Pk /var/tmp /usr /opt | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)
+  dropbears=$(for key in /etc/dropbear/*_host_key; do dropbearkey -y -f $key; done)
+  echo keys $(echo "$dropbears" | cat - /etc/ssh/ssh_host_*_key.pub | cut -d ' ' -f 2)
   echo addresses $(ip -o address show scope global | awk '!/temporary|deprecated/ { print $2 "/" $4 }')
   [ -n "$https_proxy$HTTPS_PROXY" ] && echo proxy
   [ -d /run/systemd/system ] && echo systemd
   has apt-get && [ ! -e /opt/skein ] && echo apt
-  dpkg-query -s skein | grep -qE '^Status: .*(half-|unpacked)' || echo version $(skein --version)
+  echo package $(dpkg-query --show --showformat '\${db:Status-Want} \${db:Status-Status}' skein)
+  [ -n "$(ls /var/lib/dpkg/updates)" ] && echo interrupted
+  echo version $(skein --version)
   [ -e /etc/skein/host.json ] && echo host "$(tr -d '\\n' </etc/skein/host.json)"
-  skein status --json | grep -q '"isUp": true' && echo up
+  echo status "$(skein status --json | tr -d '\\n')"
   [ -e ${unfinishedPath} ] && echo unfinished
   { has dockerd || has podman || has containerd; } && echo runtime
   { firewall-cmd --state || iptables -S INPUT | grep -E 'DROP|REJECT' ||
@@ -71,8 +79,10 @@ export async function survey(ssh: Ssh): Promise<Machine> {
   const word = (name: string): string | undefined => facts.get(name)?.[0];
   if (!facts.has('systemd'))
     throw checkFailed(`${destination} does not run systemd`, 'Skein needs Linux with systemd.');
-  const described = facts.get('host')?.join(' ');
-  const host = described ? hostDescriptionSchema.parse(JSON.parse(described)) : undefined;
+  const json = (name: string): unknown =>
+    tryOr(() => JSON.parse(facts.get(name)?.join(' ') ?? ''), undefined);
+  const host = facts.has('host') ? hostDescriptionSchema.parse(json('host')) : undefined;
+  const [selection, state = ''] = facts.get('package') ?? [];
   const own = (facts.get('addresses') ?? []).map((item) => {
     const [device = '', address = ''] = item.split('/');
     return { device, address };
@@ -85,10 +95,11 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     name: host?.hostId ?? hostIdOf(undefined, word('name')),
     architecture: architectures[architecture] ?? architecture,
     packageKind: facts.has('apt') ? 'deb' : 'archive',
-    version: word('version'),
-    nodeVersion: word('node'),
+    version: partialStates.includes(state) ? undefined : word('version'),
+    isHeld: selection === 'hold',
+    isDpkgInterrupted: facts.has('interrupted'),
     host,
-    isUp: facts.has('up'),
+    isUp: z.object({ isUp: z.literal(true) }).safeParse(json('status')).success,
     isUnfinished: facts.has('unfinished'),
     addresses: usableAddresses(own, (host ?? login).address, host !== undefined),
     outsideAddress: host?.publicAddress ?? (isOutside ? found : undefined),
@@ -96,7 +107,7 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     hasProxy: facts.has('proxy'),
     hasRuntime: facts.has('runtime'),
     hasFirewall: facts.has('firewall'),
-    freeMib: Number(word('free')),
+    freeMib: Math.floor(Number(word('free') ?? 0) / 1_024),
     sshPort: login.port,
     sshKeys: facts.get('keys') ?? [],
   };

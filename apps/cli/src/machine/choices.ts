@@ -21,6 +21,7 @@ export interface HostOptions extends PortOptions {
   readonly use443?: boolean;
   readonly tunnelOnly?: boolean;
   readonly hostId?: string;
+  readonly firewallCheck?: boolean;
 }
 
 export interface OwnAddress {

@@ -24,7 +24,7 @@ import { proxyFault, usableProxy } from './https-proxy';
 import { checkFailed } from './machine-checks';
 
 const connectTimeoutMs = 5_000;
-/** This is well below an hour: credentials of hosts last that long, and certificates are valid from an hour before they were made. */
+/** This is well below the hour for which the credentials of hosts last. */
 const maxClockErrorMs = 300_000;
 /** This is short, because the manager is usually gone. It is long enough for TCP to retransmit a lost packet. */
 const lostManagerMs = 2_000;

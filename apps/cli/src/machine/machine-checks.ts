@@ -80,7 +80,14 @@ async function checkWireguard(steps: Steps): Promise<boolean> {
   return hasGo && hasTun;
 }
 
-export async function checkClock(steps: Steps): Promise<void> {
+/** Skein is younger. Certificates from such a clock would expire when it is corrected. */
+const earliestYear = 2026;
+
+export async function checkClock(steps: Steps, now = new Date()): Promise<void> {
+  if (now.getUTCFullYear() < earliestYear) {
+    const message = `The clock of this machine shows the year ${now.getUTCFullYear()}`;
+    throw checkFailed(message, 'Set it, and let it follow a time server.');
+  }
   const answer = await outputOf('timedatectl', 'show', '--property=NTPSynchronized', '--value');
   if (answer?.trim() !== 'no') return;
   steps.warn(

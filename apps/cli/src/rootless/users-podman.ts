@@ -1,6 +1,7 @@
 // Prepares the Podman of a rootless user. Root runs nothing with the user's settings, and writes
 // nothing into the user's folders: it asks the API that systemd runs as that user.
 
+import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
 import { SkeinError } from '@skein/errors';
 import { systemctl } from '@skein/install';
@@ -18,6 +19,7 @@ const infoSchema = z.object({
 });
 const networkSchema = z.object({ driver: z.string() });
 const socketUnitOf = (uid: number): string => `skein-podman@${uid}.socket`;
+const serviceUnitOf = (uid: number): string => `skein-podman@${uid}.service`;
 const needsPodman = 'Rootless containers need Podman 5 or later with netavark';
 
 /**
@@ -34,6 +36,12 @@ export async function openPodman({ user, uid }: Admission, networks: readonly st
       `${needsPodman}, and this machine has no Podman. Rootless Docker cannot use Skein`,
     );
   installPlugin([netavarkFolder]);
+  const mayEnter = (folder: string) =>
+    outputOf('runuser', '-u', user, '--', 'test', '-x', folder).then((said) => said !== undefined);
+  for (const folder of [dirname(netavarkFolder), netavarkFolder]) {
+    if (await mayEnter(folder)) continue;
+    throw refusal(`${user} cannot reach Skein's plugin in ${folder}. Allow it: chmod o+x ${folder}`);
+  }
   await systemctl('enable', '--now', socketUnitOf(uid));
   const session = `user@${uid}.service`;
   const hasSession = (await outputOf('systemctl', 'is-active', session)) !== undefined;
@@ -64,11 +72,13 @@ export async function openPodman({ user, uid }: Admission, networks: readonly st
     }
   } finally {
     const isLoggedIn = (await outputOf('loginctl', 'show-user', String(uid))) !== undefined;
-    if (!hasSession && !isLoggedIn) await systemctl('stop', `skein-podman@${uid}.service`, session);
+    if (!hasSession && !isLoggedIn) await systemctl('stop', serviceUnitOf(uid), session);
   }
 }
 
 /** The user's Podman keeps its networks, which no longer work. */
 export async function closePodman(uid: number): Promise<void> {
   await systemctl('disable', '--now', socketUnitOf(uid));
+  // systemd does not open the socket again while its service runs.
+  await systemctl('stop', serviceUnitOf(uid));
 }

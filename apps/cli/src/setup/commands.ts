@@ -38,6 +38,7 @@ const withHostOptions = (command: SkeinCommand): SkeinCommand =>
       'first of two for WireGuard; default: 51830, or a free one',
       count,
     )
+    .option('--no-firewall-check', 'for a script that opens the firewall afterwards')
     .option('--dry-run', 'only run the checks')
     .outputOptions();
 
@@ -58,6 +59,7 @@ export function registerSetupCommands(program: SkeinCommand): void {
       ['combined', 'separate'],
     )
     .option('--manager <id=address>', 'another manager that has moved too; repeatable', repeat)
+    .option('--save-recovery-key <file>', 'also add the new recovery key to this file')
     .option('--restore <file>', 'bring back the cluster of this backup, whose managers are lost')
     .option('--recovery-key-file <file>', 'for --restore; - is standard input; default: ask')
     .option(

@@ -64,6 +64,7 @@ export interface InitOptions extends HostOptions, RestoreHostOptions {
   readonly manager?: readonly string[] | undefined;
   /** A backup file. */
   readonly restore?: string | undefined;
+  readonly saveRecoveryKey?: string | undefined;
   readonly store?: string | undefined;
   readonly layout?: Layout | undefined;
   readonly encrypted?: boolean | undefined;
@@ -100,7 +101,7 @@ export async function init(out: Output, given: InitOptions): Promise<void> {
     await untilAnswered(() => setDefaults(api, steps, { ...options, ...plan.place }));
   // The recovery key is created before the list of managers, because that list starts the first backup.
   const lacksKey = host.store === undefined && !(await untilAnswered(() => storedRecoveryKey(api)));
-  const recoveryKey = lacksKey ? await replaceRecoveryKey(api) : undefined;
+  const recoveryKey = lacksKey ? await replaceRecoveryKey(api, options.saveRecoveryKey) : undefined;
   await untilAnswered(() =>
     api.post('/v1/managers', { managers: host.managers, layout: host.layout }),
   );
@@ -268,6 +269,7 @@ async function check(
   }
   await checkClock(steps);
   const open = portsToOpen(chosen, true);
+  if (options.firewallCheck !== false)
   await checkFirewall(steps, { address, peers: [], ports: open, vxlanPort: chosen.ports.vxlan });
   const whole = (await routedPrefixes()).find((each) =>
     containsCidr(cidr(each), cidr('10.0.0.0/8')),

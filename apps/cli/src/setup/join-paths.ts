@@ -58,6 +58,7 @@ export interface PathCheck extends Placement {
   readonly contact: Contact;
   readonly peers: EnrolmentReply['peers'];
   readonly isManager: boolean;
+  readonly checksFirewall: boolean;
   /** Lets the manager send datagrams to these ports. */
   readonly probe: Parameters<typeof demandDatagrams>[2];
 }
@@ -70,6 +71,7 @@ export async function checkPaths(steps: Steps, check: PathCheck): Promise<string
   const isAlone = (publicAddress !== undefined || isTunnelOnly) && peers.length === 0;
   const open = isAlone && !isManager ? [] : portsToOpen(setup.host, isManager);
   const others = managers.map((manager) => manager.address);
+  if (check.checksFirewall)
   await checkFirewall(steps, { address, peers: others, ports: open, vxlanPort: ports.vxlan });
   // Behind NAT, the agents find out later who is in the same network.
   const inClear = publicAddress === undefined ? peers : [];

@@ -206,7 +206,9 @@ async function check(steps: Steps, token: ClusterToken, options: JoinOptions): P
     access: { ca, joinCredentials, gossipKeys },
   };
   const probe = (probePorts: number[]) => api.post('/v1/enrolments', { ...request, probePorts });
-  const open = await checkPaths(steps, { ...placement, setup, contact, peers, isManager, probe });
+  const checksFirewall = options.firewallCheck !== false;
+  const paths = { ...placement, setup, contact, peers, isManager, probe, checksFirewall };
+  const open = await checkPaths(steps, paths);
   for (const { network, route } of enrolment.overlaps) {
     steps.warn(
       `This machine routes ${route}, which overlaps network ${network}: its containers cannot reach those addresses`,

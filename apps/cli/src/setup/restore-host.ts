@@ -13,7 +13,7 @@ import {
   type HostDescription,
   type RestoredPlace,
 } from '@skein/install';
-import { readText, stderr } from '@skein/machine';
+import { askRecoveryKey } from '../backup/recovery-key';
 import { writeTarget } from '../backup/restore-target';
 import { invalidField } from '../framework/invalid-field';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
@@ -89,17 +89,11 @@ export async function openBackup(
     hasOldSecrets: true,
   });
   for (const text of reopened) steps.warn(text);
-  const given = await recoveryKeyText(recoveryKeyFile, sealedKeys.recoveryKeyId);
+  const given = await askRecoveryKey(recoveryKeyFile, sealedKeys.recoveryKeyId);
   const opened = openKeys(sealedKeys, given, sha256);
   steps.done(`Decrypted the keys of cluster ${opened.host.clusterId}`);
   const list = managersRecordSchema.parse(valueAt(records, keys.managers) ?? { managers: [] });
   return { loaded, keys: opened, records, list, writes };
-}
-
-async function recoveryKeyText(file: string | undefined, id: string): Promise<string> {
-  if (file !== undefined) return readText(file, 'recovery-key-file');
-  if (process.stdin.isTTY && stderr.isTerminal) return stderr.ask(`Recovery key ${id}: `);
-  throw invalidField('recovery-key-file', `required without a terminal; it must have key ${id}`);
 }
 
 /** Throws if the restored cluster would disturb a running one, or refuse this host. */

@@ -7,7 +7,7 @@ import { Readable, type Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Mutex, shellCommand, tryOr } from '@skein/basics';
 import { SkeinError, type ErrorBody } from '@skein/errors';
-import { stderr } from '@skein/machine';
+import { readText, replaceFile, stderr } from '@skein/machine';
 import { invalidField } from '../framework/invalid-field';
 import { canAsk } from '../framework/session';
 
@@ -19,6 +19,8 @@ const firstLine = 'skein-output';
 /** Without root's contexts, `skein` uses the cluster of its own machine. */
 const environment = `set -e; cd /
   export PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin LC_ALL=C XDG_CONFIG_HOME=/nonexistent`;
+/** `BatchMode` would also hide a security key's request for a touch. */
+const withoutQuestions = ['NumberOfPasswordPrompts=0', 'StrictHostKeyChecking=yes'];
 const sshFailed = 255;
 const maxErrorLines = 12;
 /** The terminal takes one question at a time. */
@@ -93,7 +95,7 @@ export class Ssh {
   /** `socket` is a path for the connection that all scripts share. */
   constructor(
     readonly destination: string,
-    socket: string,
+    private readonly socket: string,
   ) {
     const options = [...settings, ...overrides, 'ControlPersist=no', `ControlPath=${socket}`];
     this.#args = options.flatMap((option) => ['-o', option]);
@@ -104,7 +106,7 @@ export class Ssh {
    * Several may connect at once: one that needs an answer of the user waits for the terminal.
    */
   async connect(): Promise<{ address: string; port: string }> {
-    await this.#logIn(['BatchMode=yes']).catch(() => questions.pass(() => this.#logIn([])));
+    await this.#logIn(withoutQuestions).catch(() => questions.pass(() => this.#logIn([])));
     const login = await this.runAtOnce('echo $(id -u) $SSH_CONNECTION');
     const [user, , , address = '', port = ''] = login.split(' ');
     if (user !== '0') await this.#useSudo();
@@ -153,35 +155,63 @@ export class Ssh {
     return JSON.parse(await this.run(shellCommand`skein ${words} --json`, input)) as Result;
   }
 
+  /**
+   * ssh writes its own errors to a file. The user sees all else at once, such as a banner with a
+   * link that must be opened.
+   */
   async #logIn(options: readonly string[]): Promise<void> {
-    // The connection ends with its input, so also when this process is killed.
+    const log = `${this.socket}.log`;
+    replaceFile(log, '', { mode: 0o600 });
     const roles = ['ControlMaster=yes', 'RequestTTY=no', ...options];
-    const shared = spawn('ssh', this.#words(roles, 'echo connected; exec cat'));
+    // The connection ends with its input, so also when this process is killed.
+    const words = ['-E', log, ...this.#words(roles, `echo ${firstLine}; exec cat`)];
+    const shared = spawn('ssh', words, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#hangUp = () => shared.stdin.end();
-    const errors = text(shared.stderr);
-    const ended = once(shared, 'close').then(async () => this.failure(sshFailed, await errors));
-    const failure = await Promise.race([ended, once(shared.stdout, 'data').then(() => undefined)]);
-    if (failure !== undefined) throw failure;
+    let said = '';
+    const connected = new Promise<undefined>((resolve) => {
+      shared.stdout.setEncoding('utf8').on('data', (piece: string) => {
+        said += piece;
+        if (said.includes(`${firstLine}\n`)) resolve(undefined);
+      });
+    });
+    const code = await Promise.race([connected, exitCodeOf(shared)]);
+    if (code === undefined) return;
+    // A forced command, as for root in a cloud, prints its reason in place of the script's output.
+    const reason = `${readText(log)}${said}`.trim() || `ssh has ended with code ${code}`;
+    throw this.failure(sshFailed, reason);
   }
 
   async #useSudo(): Promise<void> {
+    const forbidden = (problem: string, hint: string): SkeinError =>
+      new SkeinError('forbidden', `${this.destination}: ${problem}`, { hint });
+    const otherLogin = 'Log in as root, or as a user who has sudo without `requiretty`.';
+    if ((await this.runAtOnce('command -v sudo || true')) === '')
+      throw forbidden('this user is not root, and sudo is not installed', otherLogin);
     // With -k, sudo asks each time or never. So a password cannot reach a script.
-    this.#sudo = 'sudo -k -n';
-    const refusal = await this.runAtOnce('true').then(() => undefined, SkeinError.from);
-    if (refusal === undefined) return;
-    if (!refusal.message.includes('password is required') || !canAsk()) {
-      const hint =
-        'Log in as root, or as a user who has sudo without `requiretty`. For a password, run this in a terminal.';
-      throw new SkeinError('forbidden', refusal.message, { hint });
-    }
+    const withoutPassword = await this.#refusalOf('sudo -k -n');
+    if (withoutPassword === undefined) return;
+    if (!canAsk())
+      throw forbidden(withoutPassword, `${otherLogin} For a password, run this in a terminal.`);
     const question = `Password for sudo on ${this.destination}: `;
     this.#passwordLine = `${await questions.pass(() => stderr.askSecret(question))}\n`;
-    this.#sudo = "sudo -k -S -p ''";
-    await this.runAtOnce('true').catch((cause: unknown) => {
-      const message = `sudo on ${this.destination} has refused the password, or this user`;
-      const hint = 'Nothing was changed. Run the command again.';
-      throw new SkeinError('forbidden', message, { cause, hint });
-    });
+    const withPassword = await this.#refusalOf("sudo -k -S -p ''");
+    if (withPassword === undefined) return;
+    throw forbidden(
+      `sudo has refused the password, or this user: ${withPassword}`,
+      `Nothing was changed. If the password was wrong, run this again. Otherwise: ${otherLogin}`,
+    );
+  }
+
+  /** Makes all scripts use this form of sudo. Returns its words if it refuses. */
+  async #refusalOf(sudo: string): Promise<string | undefined> {
+    this.#sudo = sudo;
+    try {
+      await this.runAtOnce('true');
+      return undefined;
+    } catch (thrown) {
+      if (thrown instanceof ScriptFailure) return thrown.output;
+      throw thrown;
+    }
   }
 
   #words(options: readonly string[], command: string): string[] {

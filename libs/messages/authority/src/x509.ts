@@ -27,8 +27,11 @@ const dayMs = 86_400_000;
 /** Longer than server certificates, so that renewing those needs no new files on the clients. */
 const authorityDays = 3_650;
 const serverDays = 397;
-/** Servers' clocks differ. */
-const clockMarginMs = 3_600_000;
+/**
+ * A certificate is valid from 1970 on. The clock may be ahead when it is made, and a machine
+ * without a battery boots in the past. A later start would protect nothing.
+ */
+const notBefore = new Date(0);
 
 const newKeys = () => webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 
@@ -37,7 +40,7 @@ async function pemOf(key: webcrypto.CryptoKey): Promise<string> {
 }
 
 const validity = (nowMs: number, days: number) => ({
-  notBefore: new Date(nowMs - clockMarginMs),
+  notBefore,
   notAfter: new Date(nowMs + days * dayMs),
 });
 

@@ -29,6 +29,10 @@ export const backupHeaderSchema = z.object({
 });
 export type BackupHeader = z.output<typeof backupHeaderSchema>;
 
+/** What the first line of a backup tells without a key. */
+export const backupLabelSchema = backupHeaderSchema.pick({ clusterName: true, takenAt: true });
+export type BackupLabel = z.output<typeof backupLabelSchema>;
+
 export const backupFileHeaderSchema = backupHeaderSchema.extend({
   skeinBackup: z.literal(backupFormat),
 });

@@ -69,6 +69,12 @@ export const accessProblems = {
     },
     follows: ['address_gone'],
   },
+  package_unfinished: {
+    text: "The installation of Skein's package was interrupted.",
+    remedy: 'Let dpkg finish it.',
+    message: "the installation of Skein's package was interrupted, and dpkg has it as {state}",
+    steps: [{ run: 'dpkg --configure -a' }],
+  },
   service_frozen: {
     text: 'A unit of this manager is frozen.',
     remedy: 'Restart it.',

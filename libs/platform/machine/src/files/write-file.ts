@@ -96,7 +96,9 @@ export function moveFile(from: string, to: string, { isVolatile = false } = {}):
 export function ensureFolder(path: string, mode = 0o755): void {
   if (fs.existsSync(path)) return;
   ensureFolder(dirname(path), mode);
-  fs.mkdirSync(path, { recursive: true, mode });
+  const isNew = fs.mkdirSync(path, { recursive: true, mode }) !== undefined;
+  // A strict umask must not close a folder that other users need.
+  if (isNew) fs.chmodSync(path, mode);
   syncFolder(dirname(path));
 }
 
