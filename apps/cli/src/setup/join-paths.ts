@@ -33,7 +33,8 @@ export function placementOf(
     ({ gossip }) => listenerAt(gossip).address.includes(':') !== ownAddress.includes(':'),
   );
   const isAtOtherAddress = managers.every(({ address }) => address !== manager);
-  const isApart = relay !== undefined || (isAtOtherAddress && isOfOtherFamily);
+  const hasNoClearPath = peers.length === 0 || isOfOtherFamily;
+  const isApart = relay !== undefined || (isAtOtherAddress && hasNoClearPath);
   return { publicAddress, isTunnelOnly: isTold || (isApart && publicAddress === undefined) };
 }
 
