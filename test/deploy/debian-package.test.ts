@@ -133,7 +133,7 @@ describeWherePossible(lacking, 'the Debian package', () => {
     expect(ask('--field', archive, 'Depends', 'Recommends')).not.toContain('nats');
   });
 
-  it('runs after its installation, keeps keys and data when removed, and leaves nothing when purged', () => {
+  it('runs after its installation, keeps keys and data when removed, and leaves only backups when purged', () => {
     const system = join(folder, 'system');
     mkdirSync(system);
     const isolated = ['--mount', '--pid', '--fork', '--kill-child', 'sh', '-c', life, 'sh'];
@@ -148,7 +148,10 @@ describeWherePossible(lacking, 'the Debian package', () => {
     expect(kept.trim().split('\n')).toEqual(
       expect.arrayContaining(['./etc/skein/ipam.creds', './var/lib/skein-agent/host.nk']),
     );
-    expect(left).toBe('');
+    expect(left.trim().split('\n')).toEqual([
+      './var/lib/skein-backups',
+      './var/lib/skein-backups/2027-01-04T0300Z.skein-backup',
+    ]);
   });
 
   describeWherePossible(lackingToBoot, 'on two hosts with Debian 13', () => {

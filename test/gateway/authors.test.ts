@@ -17,7 +17,7 @@ skipFileIf(await lackingNamespaces());
 
 /** These only read, carry the data of a connection, or keep leases. */
 const withoutEvents = [
-  ...['checkPlan', 'enrol', 'managerSecrets', 'clusterAccess'],
+  ...['checkPlan', 'enrol', 'managerSecrets', 'clusterAccess', 'backupCopy'],
   ...['readForward', 'writeForward', 'readForwardBytes', 'writeForwardBytes', 'closeForward'],
   ...['grantLease', 'keepLeaseAlive', 'revokeLease'],
 ];
@@ -42,6 +42,7 @@ const params = {
   device: 'laptop',
   host: 'h2',
   token: '',
+  alert: 'ops',
 };
 
 interface Step {
@@ -90,6 +91,10 @@ const steps: Readonly<Record<string, Step>> = {
   },
   removeAccess: { event: answered, body: { name: 'nobody' } },
   changeMutes: { event: answered, body: { add: [{ code: 'port_refused', subject: 'web/api' }] } },
+  // Nothing listens at that port of the cluster's own namespace.
+  setAlert: { event: answered, body: { name: 'ops', url: 'http://127.0.0.1:9/hook' } },
+  testAlert: { event: answered, body: {} },
+  removeAlert: { event: answered },
   exclude: { event: answered, body: { cidr: '10.250.0.0/16' } },
   include: { event: answered, query: 'cidr=10.250.0.0/16' },
   auditAddresses: { event: answered, body: { repair: true } },

@@ -150,7 +150,7 @@ describeWherePossible(lacking, 'egress hosts', () => {
     );
     expect(await skein('flows strict')).not.toContain('no answer');
     await world.on('h3', 'docker rm -f payer');
-    await soon(() => skein('network delete strict --yes'));
+    await soon(() => skein('network delete strict --yes --end policy,encryption'));
   });
 
   it('carry an encrypted network, and only the named service from its first request', async () => {

@@ -30,6 +30,7 @@ import { registerLocalCommands } from './local/commands';
 import { registerNatsCommands } from './nats/commands';
 import { registerNetworkCommands } from './network/commands';
 import { registerPolicyCommands } from './policy/commands';
+import { registerAlertCommands } from './alert/commands';
 import { registerProblemCommands } from './problem/commands';
 import { registerRecordCommands } from './record/commands';
 import { registerRootlessCommands } from './rootless/commands';
@@ -72,6 +73,7 @@ const groups = [
   registerTopCommands,
   registerDoctorCommands,
   registerProblemCommands,
+  registerAlertCommands,
   registerConfigurationCommands,
   registerDemoCommands,
   registerLocalCommands,
@@ -95,7 +97,7 @@ export function makeProgram(wanted?: string): SkeinCommand {
     register(program);
     if (program.commands.some((command) => command.name() === wanted)) break;
   }
-  program.acceptYesForRemovals();
+  program.acceptYes();
   groupCommands(program);
   return program;
 }

@@ -29,6 +29,8 @@ import { forgetToken, keepToken, loadToken, tokenFault } from './session/token';
 
 interface View extends ViewEntry {
   readonly Component: ComponentType;
+  /** A token for some networks cannot read what it shows. */
+  readonly isOfCluster?: true;
 }
 
 const views: readonly View[] = [
@@ -58,6 +60,7 @@ const views: readonly View[] = [
     title: 'Raft',
     searchHint: 'Manager or role',
     Icon: RaftIcon,
+    isOfCluster: true,
     Component: lazy(() => import('./views/raft/raft-view')),
   },
   {
@@ -72,6 +75,7 @@ const views: readonly View[] = [
     title: 'Hosts',
     searchHint: 'Host, address or state',
     Icon: HostsIcon,
+    isOfCluster: true,
     Component: lazy(() => import('./views/hosts/hosts-view')),
   },
   {
@@ -84,9 +88,9 @@ const views: readonly View[] = [
 ];
 const firstView = views[0] as View;
 
-function viewOf(hash: string): View {
+function viewOf(shown: readonly View[], hash: string): View {
   const path = hash.replace(/^#\/?/, '').split('?')[0];
-  return views.find((view) => view.path === path) ?? firstView;
+  return shown.find((view) => view.path === path) ?? firstView;
 }
 
 export function App() {
@@ -127,11 +131,16 @@ export function App() {
 }
 
 function Shown({ onLeave }: { readonly onLeave: (why?: string) => void }) {
-  const view = viewOf(useSyncExternalStore(followHash, () => window.location.hash));
+  const { isLoaded, ownNetworks } = useLive();
+  const shown = views.filter(({ isOfCluster }) => !isOfCluster || ownNetworks === undefined);
+  const view = viewOf(
+    shown,
+    useSyncExternalStore(followHash, () => window.location.hash),
+  );
   // The managers may answer while the services that list the hosts and networks do not.
-  const hasData = useLive().isLoaded || view.path === 'raft';
+  const hasData = isLoaded || view.path === 'raft';
   return (
-    <Frame views={views} view={view} onLeave={onLeave}>
+    <Frame views={shown} view={view} onLeave={onLeave}>
       <ErrorBoundary key={view.path}>
         <Suspense fallback={<Loading />}>{hasData ? <view.Component /> : <Loading />}</Suspense>
       </ErrorBoundary>

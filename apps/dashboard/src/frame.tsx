@@ -95,7 +95,14 @@ export function Frame(props: {
 }
 
 function ClusterFacts() {
-  const { world, raft } = useLive();
+  const { world, raft, ownNetworks } = useLive();
+  if (ownNetworks !== undefined) {
+    return (
+      <span className="fact">
+        only <b>{ownNetworks.join(', ')}</b>
+      </span>
+    );
+  }
   const up = [...world.hosts.values()].filter(({ state }) => state === 'up').length;
   return (
     <>

@@ -2,7 +2,7 @@
 
 import { Inject, Injectable, type CanActivate } from '@nestjs/common';
 import { SkeinError } from '@skein/contracts';
-import type { Domain, JoinService, Managers, ProblemList } from '@skein/registry';
+import type { Alerts, Domain, JoinService, Managers, ProblemList } from '@skein/registry';
 
 /** Set before the role `active` begins, and unchanged until its last request is answered. */
 @Injectable()
@@ -11,6 +11,7 @@ export class CurrentDomain {
   joinService!: JoinService;
   managers!: Managers;
   problems!: ProblemList;
+  alerts!: Alerts;
   /** True while the store is full and no replica can become active. */
   isReadOnly = false;
 }

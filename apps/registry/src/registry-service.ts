@@ -8,12 +8,14 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
+import { alertKeyOf } from '@skein/authority';
 import { stateRoot, type Compare } from '@skein/contracts';
-import { systemTime as time } from '@skein/machine';
+import { readValue, systemTime as time } from '@skein/machine';
 import { FailingTasks, Messenger, type Logger } from '@skein/messaging';
 import {
   ActiveReplica,
   agentPrograms,
+  Alerts,
   domainOf,
   fenced,
   JoinService,
@@ -28,6 +30,7 @@ import {
 } from '@skein/registry';
 import { CONFIG, LOGGER, ServiceTransport, STORE, STORE_REQUESTS } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
+import { HttpReceivers } from './alerts/http-receivers';
 import { CurrentDomain } from './current-domain';
 import { hostSignerOf } from './joining/host-signer';
 import type { RegistryConfig } from './registry.config';
@@ -46,6 +49,7 @@ const ids: IdGenerator = {
 export class RegistryService implements OnApplicationBootstrap, OnApplicationShutdown {
   isServing = false;
   private readonly signer: HostSigner | undefined;
+  private readonly receivers: HttpReceivers;
   private readonly activeReplica: ActiveReplica;
 
   constructor(
@@ -59,6 +63,9 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     @Inject(CurrentDomain) private readonly current: CurrentDomain,
   ) {
     this.signer = hostSignerOf(config, time);
+    const { alertKey, hostSigningKey: file } = config;
+    const hosts = file && readValue(file, 'SKEIN_HOST_SIGNING_KEY');
+    this.receivers = new HttpReceivers(hosts ? alertKeyOf({ alertKey, hosts }) : alertKey);
     this.activeReplica = new ActiveReplica({
       store,
       time,
@@ -90,7 +97,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     this.createDomain(fence, activation);
     this.current.isReadOnly = false;
     const stopDomain = startDomain(this.current.domain);
-    const { managers, problems } = this.current;
+    const { managers, problems, alerts } = this.current;
     managers.start();
     problems.start();
     const endRole = this.transport.begin('active');
@@ -101,6 +108,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
         this.isServing = false;
         this.state.publisher.stop();
         problems.stop();
+        alerts.stop();
         managers.stop();
         stopDomain();
         return endRole();
@@ -109,7 +117,7 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
   }
 
   private createDomain(fence: Fence, activation: Activation): void {
-    const { config, store, messenger, signer } = this;
+    const { config, store, messenger, signer, receivers } = this;
     const tasks = new FailingTasks(time);
     const logger = tasks.withLogger(this.logger);
     const configured = config.joinTokens;
@@ -135,7 +143,10 @@ export class RegistryService implements OnApplicationBootstrap, OnApplicationShu
     this.current.joinService = joinService;
     this.current.managers = managers;
     const domain = (this.current.domain = domainOf(options, fence));
+    const alerts = new Alerts({ store, fence, view, time, logger, managers, receivers });
+    this.current.alerts = alerts;
     this.current.problems = new ProblemList({
+      alerts,
       domain,
       managers,
       store,

@@ -43,6 +43,8 @@ export const registryConfigSchema = z.object({
 
   /** File with the seed that signs credentials of hosts. Without it and `natsAccount`, hosts can't join, and every host is registered. */
   hostSigningKey: z.string().optional(),
+  /** Encrypts the URLs of alerts. Default: derived from the key that signs hosts. */
+  alertKey: z.string().min(32).optional(),
   /** Public key of the NATS account to which hosts are added as users. */
   natsAccount: z.string().optional(),
   /** The credential of a removed host expires after this time at the latest. Other hosts renew theirs after half of it. */

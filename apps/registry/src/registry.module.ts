@@ -6,6 +6,7 @@ import { Messenger, type Logger } from '@skein/messaging';
 import { CONFIG, LOGGER, METER, STORE } from '@skein/service-boot';
 import type { Store } from '@skein/store-client';
 import type { Meter } from '@skein/telemetry';
+import { RegistryAlertsController } from './controllers/alerts.controller';
 import { RegistryDevicesController } from './controllers/devices.controller';
 import { DiagnosticsController } from './controllers/diagnostics.controller';
 import { RegistryEndpointsController } from './controllers/endpoints.controller';
@@ -25,6 +26,7 @@ import { measureView } from './view-metrics';
     RegistryDevicesController,
     RegistryHostsController,
     RegistryManagersController,
+    RegistryAlertsController,
     DiagnosticsController,
   ],
   providers: [

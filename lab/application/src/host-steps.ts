@@ -44,7 +44,7 @@ export const powerCut: Step = {
 
 /** Prints everything of Skein's on a host. */
 export const leftovers = `
-  find / /run -xdev -name '*skein*' ! -path /root/skein.deb ! -path /root/shop/skein.yaml ! -path '/var/log/*' ! -path '/var/lib/docker/*' ! -path '/run/systemd/*'
+  find / /run -xdev -name '*skein*' ! -path /root/skein.deb ! -path /root/shop/skein.yaml ! -path '/var/lib/skein-backups*' ! -path '/var/log/*' ! -path '/var/lib/docker/*' ! -path '/run/systemd/*'
   systemctl list-units --plain --no-legend 'skein*'
   pgrep -af '/usr/lib/skei[n]' || true
   docker network ls --filter driver=skein --format 'Docker network {{.Name}}'

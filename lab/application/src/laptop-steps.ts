@@ -227,6 +227,6 @@ export const dump: Step = {
     }),
   tidy: async (operator) => {
     await operator.hosts.on('h3', 'docker rm -f db; docker rmi postgres; rm -r /disk/data');
-    await soon(() => operator.skein('network delete data --yes'));
+    await soon(() => operator.skein('network delete data --yes --end policy,encryption'));
   },
 };

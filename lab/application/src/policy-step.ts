@@ -14,7 +14,8 @@ const ofShop = 'label:com.docker.compose.project=shop';
 const databaseOf = (operator: Operator): string => operator.containerOf('redis');
 
 async function setPolicy(operator: Operator, policy: string): Promise<void> {
-  for (const network of both) await operator.skein(`network update ${network} --policy ${policy}`);
+  for (const network of both)
+    await operator.skein(`network update ${network} --policy ${policy} --yes`);
 }
 
 /** Tells whether the database answers nginx. */

@@ -2,6 +2,7 @@
 
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import {
+  alertKeyOf,
   createAuthorityKeys,
   createCertificateAuthority,
   createIssuer,
@@ -22,6 +23,8 @@ export interface Keys extends AuthorityKeys {
   readonly joinToken: { readonly id: string; readonly secret: string };
   /** Key in base64 that encrypts the gossip between hosts. */
   readonly gossipKey: string;
+  /** Present once the key for hosts has been replaced. See `alertKeyOf`. */
+  readonly alertKey?: string | undefined;
   /** The root certificate. */
   readonly certificates: CertificateAndKey;
 }
@@ -67,7 +70,9 @@ export async function makeKeys(
   const fresh = createAuthorityKeys();
   const kept = <Value>(what: Renewable, value: Value | undefined): Value | undefined =>
     renew.includes(what) ? undefined : value;
+  const { hosts, alertKey } = known;
   return {
+    alertKey: hosts && renew.includes('account') ? alertKeyOf({ hosts, alertKey }) : alertKey,
     operator: known.operator ?? fresh.operator,
     account: kept('account', known.account) ?? fresh.account,
     hosts: kept('account', known.hosts) ?? fresh.hosts,

@@ -15,6 +15,7 @@ export * from './manager-store';
 export * from './match-role';
 export * from './move-host';
 export * from './put-file';
+export * from './backup-copy';
 export * from './recovery-key';
 export * from './renewal';
 export * from './restored-host';

@@ -61,6 +61,7 @@ export function registrySettings(
   const configured = [...further, ...own];
   return {
     SKEIN_NATS_ACCOUNT: hostSigningOf(keys, 0).account,
+    SKEIN_ALERT_KEY: keys.alertKey,
     SKEIN_JOIN_TOKENS: configured.length === 0 ? undefined : JSON.stringify(configured),
   };
 }

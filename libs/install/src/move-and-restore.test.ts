@@ -98,6 +98,7 @@ const upkeepWith =
   (more: (machine: FakeMachine) => Partial<UpkeepNeeds>): Run =>
   async (machine) => {
     const needs: Partial<UpkeepNeeds> = {
+      fetchCopy: async () => undefined,
       findLinks: () => [{ ...link, address }],
       untilReady: async () => machine.step('wait for the gateway', () => undefined),
       findRoutePings: async () => false,

@@ -67,21 +67,18 @@ function cipherFor(privateKey: KeyObject, other: string, sender: string, recipie
   return ['aes-256-gcm', bytes.subarray(0, lengths.key), bytes.subarray(lengths.key)] as const;
 }
 
-/** `checksum`: of the backup's state. The keys open only with it, so nobody can put another state beside them. */
-export function sealKeys(keys: BackupKeys, publicKey: string, checksum: string): SealedKeys {
+/** `boundTo`: the data opens only together with this text. */
+export function seal(data: Uint8Array, publicKey: string, boundTo: string): SealedKeys {
   const own = privateKeyOf(randomBytes(lengths.secret));
   const sender = publicHalfOf(own);
   const cipher = createCipheriv(...cipherFor(own, publicKey, sender, publicKey));
-  cipher.setAAD(Buffer.from(checksum));
-  // Compressed, since readers limit the length of the backup's last line.
-  const packed = gzipSync(JSON.stringify(keys));
-  const parts = [cipher.update(packed), cipher.final(), cipher.getAuthTag()];
-  const data = Buffer.concat(parts).toString('base64url');
-  return { recoveryKeyId: recoveryKeyIdOf(publicKey), sender, data };
+  cipher.setAAD(Buffer.from(boundTo));
+  const sealed = Buffer.concat([cipher.update(data), cipher.final(), cipher.getAuthTag()]);
+  return { recoveryKeyId: recoveryKeyIdOf(publicKey), sender, data: sealed.toString('base64url') };
 }
 
 /** `given`: text with the recovery key in it, which a terminal or a mail may have wrapped. */
-export function openKeys(sealed: SealedKeys, given: string, checksum: string): BackupKeys {
+export function unseal(sealed: SealedKeys, given: string, boundTo: string): Buffer {
   const refusal = (message: string): SkeinError =>
     new SkeinError('invalid_request', message, { field: 'recovery-key-file' });
   const [, id, hex = ''] = keyPattern.exec(given.replace(/\s/g, '').toLowerCase()) ?? [];
@@ -96,11 +93,20 @@ export function openKeys(sealed: SealedKeys, given: string, checksum: string): B
     const data = Buffer.from(sealed.data, 'base64url');
     const options = { authTagLength: lengths.tag };
     const cipher = createDecipheriv(...cipherFor(own, sender, sender, publicHalfOf(own)), options);
-    cipher.setAAD(Buffer.from(checksum)).setAuthTag(data.subarray(-lengths.tag));
-    const packed = Buffer.concat([cipher.update(data.subarray(0, -lengths.tag)), cipher.final()]);
-    return JSON.parse(gunzipSync(packed).toString()) as BackupKeys;
+    cipher.setAAD(Buffer.from(boundTo)).setAuthTag(data.subarray(-lengths.tag));
+    return Buffer.concat([cipher.update(data.subarray(0, -lengths.tag)), cipher.final()]);
   } catch (cause) {
     const message = 'Backup file is damaged: its keys or its state have been changed';
     throw new SkeinError('backup_damaged', message, { cause });
   }
+}
+
+/** `checksum`: of the backup's state. The keys open only with it, so nobody can put another state beside them. */
+export function sealKeys(keys: BackupKeys, publicKey: string, checksum: string): SealedKeys {
+  // Compressed, since readers limit the length of the backup's last line.
+  return seal(gzipSync(JSON.stringify(keys)), publicKey, checksum);
+}
+
+export function openKeys(sealed: SealedKeys, given: string, checksum: string): BackupKeys {
+  return JSON.parse(gunzipSync(unseal(sealed, given, checksum)).toString()) as BackupKeys;
 }

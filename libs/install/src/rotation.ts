@@ -3,7 +3,7 @@
 // hosts have loaded the one before.
 
 import { X509Certificate } from 'node:crypto';
-import { accountIdOf, createIssuer, replacedConfiguration } from '@skein/authority';
+import { accountIdOf, alertKeyOf, createIssuer, replacedConfiguration } from '@skein/authority';
 import type { AccessReply, ManagerEntry, ManagerList } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
 import {
@@ -45,7 +45,7 @@ export async function withStages(
   nowMs: number,
 ): Promise<ManagerSecrets> {
   const { operator: _, certificates, ...made } = await makeKeys({}, [], nowMs);
-  const keys = { ...made, accountId: accountIdOf(old.keys) };
+  const keys = { ...made, accountId: accountIdOf(old.keys), alertKey: alertKeyOf(old.keys) };
   const issuer = await createIssuer(certificates, nowMs);
   const credentials = await signedCredentials(keys);
   const configuration = old.signed[configurationName] ?? '';

@@ -8,15 +8,18 @@ import {
   SkeinError,
   upkeepFiles,
   type BackupSchedule,
+  type ManagerEntry,
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
-import { readJson } from '@skein/machine';
+import { ensureFolder, readJson } from '@skein/machine';
 import { stateDir } from './agent-files';
+import { copyPathOf } from './backup-copy';
 import { backupFolder, keepBackups, newestBackupMs } from './backup-folder';
 import { rootKeysName } from './cluster-keys';
 import { changeManager, readAgentSettings, readSetup } from './ensure-host';
 import { configFolder, layoutOf, ownEntryOf, type HostDescription } from './host-description';
+import type { HostSetup } from './host-files';
 import { thisMachine, type Machine } from './machine';
 import { finishSettingAside, rejoinStore, replacedFolder } from './manager-store';
 import { matchRole, type ManagerNeeds } from './match-role';
@@ -28,6 +31,8 @@ export interface UpkeepNeeds extends ManagerNeeds {
   hasEndedHistory(hostId: string): Promise<boolean>;
   readBackupSchedule(): Promise<BackupSchedule>;
   writeBackup(path: string): Promise<void>;
+  /** Undefined if this host is to keep none. */
+  fetchCopy(setup: HostSetup, list: readonly ManagerEntry[]): Promise<string | undefined>;
   note(text: string): void;
 }
 
@@ -60,11 +65,16 @@ export async function runUpkeep(needs: UpkeepNeeds, machine = thisMachine): Prom
   // A promotion must not wait for the other tasks.
   report();
   const host = readSetup(root)?.host;
-  if (host?.role !== 'manager' || host.store !== undefined) return faults;
+  if (host === undefined || host.store !== undefined) return faults;
+  if (host.role !== 'manager') {
+    await attempt(keepCopy(needs, machine));
+    return faults;
+  }
   const joinedMs = joinTimeMs(root);
   if (await isConsensusRunning(host, machine)) {
     await attempt(followRestore(host, needs, machine));
     await attempt(backUpOnSchedule(joinedMs, needs, root));
+    await attempt(keepCopy(needs, machine));
   }
   // For `doctor`, a host without a backup counts from its join.
   report(newestBackupMs(join(root, backupFolder), Date.now()) || joinedMs);
@@ -118,6 +128,21 @@ async function backUpOnSchedule(joinedMs: number, needs: UpkeepNeeds, root: stri
   const schedule = await needs.readBackupSchedule();
   const times = { nowMs: Date.now(), joinedMs };
   await keepBackups(join(root, backupFolder), schedule, times, (path) => needs.writeBackup(path));
+}
+
+/** The upkeep also runs after a join and after a rotation, so the copy has their result. */
+async function keepCopy(needs: UpkeepNeeds, machine: Machine): Promise<void> {
+  const { root } = machine;
+  const [setup, { managers, rollout }] = [readSetup(root), savedList(join(root, stateDir))];
+  // The next stage of a rotation must not wait for it.
+  if (setup === undefined || managers.length === 0 || rollout?.isFinished === false) return;
+  // The former copy stays, and the next run tries again.
+  const text = await needs.fetchCopy(setup, managers).catch((thrown: unknown) => {
+    needs.note(`no new copy of the backup: ${SkeinError.from(thrown).message}`);
+  });
+  if (text === undefined) return;
+  ensureFolder(join(root, backupFolder), 0o700);
+  machine.put({ path: copyPathOf(setup.host.clusterId), mode: 0o600, text });
 }
 
 /** The agent writes its key once, when it joins. */

@@ -16,3 +16,5 @@ export { FreshView } from './state/fresh-view';
 export { StoreFollower } from './state/store-follower';
 export { RevisionWaiters } from './state/revision-waiters';
 export { checkNewHost } from './joining/join-check';
+export { Alerts, type Receivers } from './alerts/alerts';
+export type { AlertRequest } from './alerts/alert-request';

@@ -18,7 +18,7 @@ export const networkCases: readonly Case[] = [
       const name = `${scene.open}-new`;
       await scene.onManager(`skein network create ${name}`);
       await eventually(async () => expect(await networksIn(scene)).toContain(`${name} skein`));
-      await scene.onManager(`skein network delete ${name} --yes`);
+      await scene.onManager(`skein network delete ${name} --yes --end policy,encryption`);
       await eventually(async () => expect(await networksIn(scene)).not.toContain(`${name} skein`));
     },
   },
@@ -35,7 +35,7 @@ export const networkCases: readonly Case[] = [
       await scene.onManager(`skein network create ${name}`);
       await untilProblems([expect.stringContaining(`${scene.runtime.command} network rm ${name}`)]);
       expect(await scene.cli(`network inspect ${name}`)).toBe(own);
-      await scene.onManager(`skein network delete ${name} --yes`);
+      await scene.onManager(`skein network delete ${name} --yes --end policy,encryption`);
       await untilProblems([]);
       expect(await scene.cli(`network inspect ${name}`)).toBe(own);
     },

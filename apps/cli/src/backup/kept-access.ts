@@ -31,6 +31,7 @@ export function keptAccess(backup: Records, today: Records): Correction[] {
     trustedLabels,
     devices,
     vouchedEndpoints,
+    alerts,
   ];
   return parts.flatMap((part) => part(backup, today));
 }
@@ -42,6 +43,19 @@ function tokens(backup: Records, today: Records): Correction[] {
       { write: remove(keys.accessToken(id)), texts: [`token ${name} (${id})`] },
       { write: remove(keys.accessUse(id)) },
     ]);
+}
+
+/** The cluster keeps its present receivers, so that a former one gets no message again. */
+function alerts(backup: Records, today: Records): Correction[] {
+  const namesIn = (records: Records): string[] =>
+    valuesBelow<{ name: string }>(records, keys.alerts).map(({ name }) => name);
+  const removed = namesIn(backup).filter((name) => !today.has(keys.alert(name)));
+  return [
+    ...removed.map((name) => ({ write: remove(keys.alert(name)), texts: [`alert ${name}`] })),
+    ...namesIn(today).map((name) => ({
+      write: put(keys.alert(name), valueAt<object>(today, keys.alert(name))!),
+    })),
+  ];
 }
 
 /** A token of the configuration is usable while the store has no record of it, so none is deleted. */

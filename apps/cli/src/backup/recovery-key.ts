@@ -8,6 +8,7 @@ import { readText, replaceFile, stderr } from '@skein/machine';
 import type { Api } from '../client/api';
 import { invalidField } from '../framework/invalid-field';
 import { canAsk, demandConsent, type Session } from '../framework/session';
+import type { BackupSource } from './backup-source';
 
 const key = keys.recoveryKey;
 const withoutRecoveryKey =
@@ -35,6 +36,12 @@ export async function askRecoveryKey(file: string | undefined, id?: string): Pro
   if (canAsk()) return stderr.ask(id === undefined ? 'Recovery key: ' : `Recovery key ${id}: `);
   const which = id === undefined ? '' : `; it must have key ${id}`;
   throw invalidField('recovery-key-file', `required without a terminal${which}`);
+}
+
+/** A copy needs the key twice, and standard input has it only once. */
+export function backupSource(file: string, keyFile?: string): BackupSource {
+  let key: Promise<string> | undefined;
+  return { file, keyFor: (id) => (key ??= askRecoveryKey(keyFile, id)) };
 }
 
 export const recoveryKeyLines = (text: string): string[] => [

@@ -5,7 +5,7 @@ import { existsSync, lchownSync, lstatSync, readdirSync, statSync } from 'node:f
 import { join } from 'node:path';
 import { restoredMark, type BackupHeader } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { readKey, readPieces } from '@skein/machine';
+import { readKey } from '@skein/machine';
 import {
   createReplicaDirectory,
   logFileName,
@@ -15,6 +15,7 @@ import {
 } from '@skein/raft-sqlite';
 import { Store, StoreSnapshotError, type StoreCommand } from '@skein/store';
 import { BackupReader, type Backup } from './backup-reader';
+import { backupPieces, type BackupSource } from './backup-source';
 
 const sliceBytes = 256 * 1_024;
 /** File in which a replica stores a key that it created itself. */
@@ -30,7 +31,7 @@ export interface LoadedBackup extends Backup {
  * that clients which have seen later revisions do not confuse old and new ones. Throws `backup_damaged`.
  */
 export async function loadBackup(
-  file: string,
+  { file, keyFor }: BackupSource,
   bump: number | ((header: BackupHeader) => number),
   onProgress: (bytes: number) => void,
   reached = 0,
@@ -38,7 +39,7 @@ export async function loadBackup(
   const loader = Store.loader();
   const reader = new BackupReader((bytes) => loader.push(bytes));
   try {
-    for await (const bytes of readPieces(file, 'file')) {
+    for await (const bytes of backupPieces({ file, keyFor })) {
       reader.push(bytes);
       onProgress(reader.size);
     }

@@ -109,6 +109,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
   const devices = valuesBelow<EndpointRecord>(backup, keys.allEndpoints).flatMap(
     ({ name, device }) => (device ? name : []),
   );
+  const alerts = valuesBelow<{ name: string }>(backup, keys.alerts).map(({ name }) => name);
   const warning = (text: string, names: readonly string[]): string[] =>
     names.length === 0 ? [] : [`${text}: ${listed(names, maxNames)}`];
   const secrets = `If the secrets were replaced ${since}, the old ones work again. When each host is back or removed, run: skein cluster rotate-secrets --all`;
@@ -120,6 +121,7 @@ function unknownSince(takenAt: number, backup: Records, hasOldSecrets: boolean):
     ),
     ...warning(`These devices work if their host has missed a removal or change ${since}`, devices),
     ...warning(`These ports are published, even if they were closed ${since}`, ports),
+    ...warning(`These alerts are sent, even if they were removed ${since}`, alerts),
     `Networks have the policies, rules, routes and options of the backup, even if they were closed ${since}`,
     ...(hasOldSecrets ? [secrets] : []),
   ];

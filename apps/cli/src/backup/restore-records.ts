@@ -18,7 +18,7 @@ export interface Correction {
 const prefixes: readonly string[] = [
   ...[keys.accessTokens, keys.joinTokens, keys.hostIdentities, keys.removedHosts, keys.hosts],
   ...[keys.networks, keys.networkDefaults, keys.policies, keys.allPorts, keys.allEndpoints],
-  ...[keys.managers, keys.recoveryKey, keys.reopened],
+  ...[keys.managers, keys.recoveryKey, keys.reopened, keys.alerts],
 ];
 
 export function recordsOfBackup(store: Store): Records {

@@ -22,16 +22,18 @@ import {
   type RestoreOptions,
   type Target,
 } from '../backup/restore-target';
+import { backupSource } from '../backup/recovery-key';
 import { commas } from '../framework/command-options';
 import { invalidOption } from '../framework/invalid-field';
 
 /** Does not use the gateway, which is not running. */
 export async function restore(out: Output, file: string, options: RestoreOptions) {
   const home = homeFolder();
+  const source = backupSource(file);
   const load = (reached?: number): Promise<LoadedBackup> => {
     const bar = out.bar('reading the backup');
     const total = existsSync(file) ? statSync(file).size : 0;
-    const loading = loadBackup(file, options.bump, (bytes) => bar.at(bytes, total), reached);
+    const loading = loadBackup(source, options.bump, (bytes) => bar.at(bytes, total), reached);
     return loading.finally(() => bar.end());
   };
   const isInstalled = options.dataDir === undefined && isSetUp();

@@ -104,7 +104,7 @@ async function makePlan(session: Session, { file, prune }: DiffOptions, checkRol
   const { wanted, located } = readConfiguration(path);
   if (prune && wanted.networks === undefined)
     throw invalidOption('prune', 'The file has no `networks`; to delete all, write `networks: {}`');
-  const cluster = await readCluster(api);
+  const cluster = await readCluster(api, wanted.alerts !== undefined);
   const progress = new Steps(out);
   const down = [...cluster.hosts].flatMap(([name, { isUp }]) => (isUp ? [] : name));
   if (down.length > 0)
@@ -189,7 +189,7 @@ async function checkResult(run: Run, { prune }: DiffOptions): Promise<void> {
     for (const { host, reason } of await awaitRuntimes(run, name, wait))
       warn(`${host} has not confirmed the network ${name}: ${reason}`);
   }
-  const cluster = await readCluster(api);
+  const cluster = await readCluster(api, wanted.alerts !== undefined);
   demandNoFaults(hostFaultsOf(wanted, cluster));
   const [left] = planCluster(wanted, cluster, prune);
   if (left === undefined) return;

@@ -2,6 +2,7 @@
 
 import { durationText } from '@skein/cli-output';
 import type {
+  AlertView,
   DeviceView,
   HostView,
   Mute,
@@ -42,6 +43,8 @@ export interface ClusterState {
   defaults: { readonly options: Options; readonly revision: number };
   backupSchedule: { readonly every: string; readonly keep: number };
   mutedProblems: readonly Mute[];
+  /** Read only for a file that has alerts. */
+  alerts?: readonly AlertView[];
   readonly hosts: Map<
     string,
     { readonly labels: Labels; readonly revision: number; readonly isUp: boolean }
@@ -56,7 +59,7 @@ export interface Subject {
   readonly name: string;
 }
 
-export async function readCluster(api: GatewayClient): Promise<ClusterState> {
+export async function readCluster(api: GatewayClient, withAlerts = false): Promise<ClusterState> {
   const [defaults, backupSchedule, { mutes }, hosts, networks] = await Promise.all([
     readDefaults(api),
     readSchedule(api),
@@ -65,7 +68,8 @@ export async function readCluster(api: GatewayClient): Promise<ClusterState> {
     readNetworks(api),
   ]);
   const hostsByName = new Map(hosts.map((host) => [host.name, hostOf(host)]));
-  return { defaults, backupSchedule, mutedProblems: mutes, hosts: hostsByName, networks };
+  const { alerts } = withAlerts ? await api.get('/v1/alerts') : { alerts: [] };
+  return { defaults, backupSchedule, mutedProblems: mutes, alerts, hosts: hostsByName, networks };
 }
 
 /** Reads one subject again, and replaces it in `cluster`. */
@@ -74,6 +78,7 @@ export async function refresh(api: GatewayClient, cluster: ClusterState, subject
   if (section === 'defaults') cluster.defaults = await readDefaults(api);
   else if (section === 'backupSchedule') cluster.backupSchedule = await readSchedule(api);
   else if (section === 'mutedProblems') cluster.mutedProblems = (await api.get('/v1/mutes')).mutes;
+  else if (section === 'alerts') cluster.alerts = (await api.get('/v1/alerts')).alerts;
   else if (section === 'hosts')
     cluster.hosts.set(name, hostOf(await api.get('/v1/hosts/{host}', { host: name })));
   else {

@@ -15,6 +15,7 @@ const pathsLeftOut: Record<keyof typeof notExported, string[]> = {
     '/join-tokens',
     '/join-tokens/{token}',
   ],
+  alerts: ['/alerts', '/alerts/{alert}'],
   'encryption keys': [
     '/host-keys:rotate',
     '/managers:roll-out',
@@ -44,6 +45,7 @@ const pathsOfActions = [
   ...['/addresses:audit', '/configuration:check', '/enrolments', '/explain:connect'],
   ...['/cluster/alarms', '/cluster/leader', '/cluster/tests', '/kv:compact'],
   ...['/cluster/replicas/{replica}:recover', '/cluster/replicas/{replica}:unlock'],
+  ...['/alerts/{alert}:test', '/managers:backup-copy'],
   ...['/managers:access', '/managers:secrets', '/networks/{network}/forwards'],
   ...['', ':read', ':read-bytes', ':write', ':write-bytes'].map(
     (verb) => `/hosts/{host}/forwards/{forward}${verb}`,

@@ -19,6 +19,7 @@ import { yamlText } from './yaml-text';
 /** What operators can set besides the file, and why an export does not have it. */
 export const notExported = {
   tokens: 'they are secrets',
+  alerts: 'their URLs are secrets',
   'encryption keys': 'they are secrets',
   'hosts, managers and relays': 'they depend on the machines of this cluster',
   'excluded prefixes': 'they depend on the site of this cluster',

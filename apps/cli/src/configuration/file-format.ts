@@ -306,6 +306,25 @@ const mutedProblems = converted(
   (mutes) => mutes,
 );
 
+/** The file names a variable, so that it has no secret. */
+function urlIn(variable: string): string {
+  const url = contracts.alertUrlSchema.safeParse(process.env[variable.trim()]).data;
+  if (url !== undefined) return url;
+  throw new Error('Expected the name of an environment variable that has a URL');
+}
+
+const alert = converted(
+  record({
+    urlVariable: scalar(text('the environment variable that has the URL'), urlIn),
+    heartbeat: flag('call the URL each minute while nothing is broken'),
+  }),
+  ({ urlVariable: url = refuse('the key `url-variable`'), heartbeat = false }) => ({
+    url,
+    isHeartbeat: heartbeat,
+  }),
+  ({ isHeartbeat }) => ({ heartbeat: isHeartbeat }),
+);
+
 export const fileFormat = record({
   defaults: record(options),
   backupSchedule: record({
@@ -315,6 +334,7 @@ export const fileFormat = record({
     keep: integer('how many backups each manager keeps; 0 turns them off', schedule.keep),
   }),
   mutedProblems,
+  alerts: named(valid(contracts.anyCaseNameSchema), alert),
   hosts,
   networks: named(nameOf, network),
 });

@@ -5,6 +5,7 @@
 import { parseDuration } from '@skein/cli-output';
 import { SkeinError, type Mute } from '@skein/contracts';
 import { demandedKeysOf, isTrusted, hostLabel } from '@skein/share';
+import { planAlerts } from './alert-plan';
 import type { ClusterState, NetworkState, Subject } from './cluster-state';
 import { otherHosts, type Configuration, type Labels } from './file-format';
 import { demandSameFixedSettings } from './fixed-settings';
@@ -26,6 +27,7 @@ export function planCluster(wanted: Configuration, cluster: ClusterState, prune 
     { section: 'defaults', name: '' },
     { section: 'backupSchedule', name: '' },
     { section: 'mutedProblems', name: '' },
+    { section: 'alerts', name: '' },
     ...[...hosts].map((name) => ({ section: 'hosts', name }) as const),
     ...[...networks].map((name) => ({ section: 'networks', name }) as const),
   ];
@@ -61,6 +63,8 @@ function draftsOf(wanted: Configuration, cluster: ClusterState, subject: Subject
       return planSchedule(cluster.backupSchedule, wanted.backupSchedule);
     case 'mutedProblems':
       return planMutes(cluster.mutedProblems, wanted.mutedProblems ?? cluster.mutedProblems);
+    case 'alerts':
+      return planAlerts(cluster.alerts ?? [], wanted.alerts);
     case 'hosts': {
       const host = cluster.hosts.get(name);
       if (host === undefined) throw new SkeinError('host_not_found', `Host '${name}' not found`);

@@ -10,7 +10,9 @@ const ofNetwork = '/v1/networks/{network}';
 const ofService = `${ofNetwork}/services/{service}`;
 
 /** Throws the first refusal that the steps would get. `checkRole`: also for the caller's role. */
-export async function checkSteps(api: GatewayClient, steps: readonly Step[], checkRole: boolean) {
+export async function checkSteps(api: GatewayClient, all: readonly Step[], checkRole: boolean) {
+  // A copy of the state cannot keep a secret. Alerts come first, and depend on no other step.
+  const steps = all.filter(({ section }) => section !== 'alerts');
   if (steps.length === 0) return;
   const body = { requests: steps.map((step) => requestOf(step)), checkRole };
   const { refusal } = await api.post('/v1/configuration:check', body);
@@ -39,6 +41,10 @@ export function requestOf({ name, action }: Step, wait?: number): PlannedRequest
       return { method: 'PATCH', path: '/v1/cluster/backup-schedule', body: { ...action.change } };
     case 'change mutes':
       return { method: 'POST', path: '/v1/mutes', body: { ...action.change } };
+    case 'set alert':
+      return { method: 'POST', path: '/v1/alerts', body: action.spec };
+    case 'remove alert':
+      return { method: 'DELETE', path: pathOf('/v1/alerts/{alert}', { alert: action.alert }) };
     case 'change labels': {
       const body = { trustedLabels: action.labels };
       return { method: 'PATCH', path: pathOf('/v1/hosts/{host}', { host: name }), body };

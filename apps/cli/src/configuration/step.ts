@@ -2,6 +2,7 @@
 
 import {
   SkeinError,
+  type AlertSpec,
   type DeviceSpec,
   type NetworkChange,
   type NetworkSpec,
@@ -45,7 +46,8 @@ export interface Change {
     | 'network'
     | 'device'
     | 'record'
-    | 'problem';
+    | 'problem'
+    | 'alert';
   readonly name: string;
   /** Absent: it is new. */
   readonly from?: unknown;
@@ -62,6 +64,8 @@ export type Action =
       readonly kind: 'change defaults' | 'change schedule' | 'change mutes';
       readonly change: object;
     }
+  | { readonly kind: 'set alert'; readonly alert: string; readonly spec: AlertSpec }
+  | { readonly kind: 'remove alert'; readonly alert: string }
   | { readonly kind: 'change labels'; readonly labels: Patch }
   | { readonly kind: 'create'; readonly spec: Omit<NetworkSpec, 'attachable' | 'internal'> }
   | { readonly kind: 'change'; readonly change: NetworkChange }

@@ -1,5 +1,6 @@
 // Commands for the clusters that an administrator's machine uses.
 
+import { repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerContextCommands(program: SkeinCommand): void {
@@ -9,7 +10,13 @@ export function registerContextCommands(program: SkeinCommand): void {
   context
     .command('export <token-name>')
     .description("create a token, and print it with the cluster's addresses and certificate")
-    .choiceOption('--role <role>', 'role of the token', ['viewer', 'operator', 'admin'], 'admin')
+    .choiceOption(
+      '--role <role>',
+      'role of the token; default: admin, or with --network operator',
+      ['viewer', 'operator', 'admin'],
+    )
+    .option('--network <name>', 'limit the token to this network; repeatable', repeat)
+    .option('--port <port>', 'with --network: a port that it may publish; repeatable', repeat)
     .option('--ttl <duration>', 'how long the token is valid, such as 90d; default: until revoked')
     .examples(example)
     .runs(load, 'exportLogin');

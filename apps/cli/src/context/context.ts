@@ -21,19 +21,22 @@ import {
 import { otherTarget } from '../client/other-target';
 import { invalidField } from '../framework/invalid-field';
 import type { Session } from '../framework/session';
+import { limitsOf, type LimitOptions } from '../token/token-limits';
 
 export async function exportLogin(
-  { api }: Session,
+  { api, out }: Session,
   name: string,
-  { role, ttl }: { readonly role: string; readonly ttl?: string },
+  options: LimitOptions & { readonly role?: string; readonly ttl?: string },
 ): Promise<void> {
+  const { role = options.network ? 'operator' : 'admin', ttl } = options;
   const { url, urls = [url], ca, source } = api.address;
   const host = source === managerFile ? readDescription() : undefined;
   const ofManagers = host?.managers.map(
     ({ address }) => `https://${hostAndPort(address, host.ports.gateway)}`,
   );
   const lifetime = ttl === undefined ? {} : { ttlMs: parseDuration(ttl, 'ttl') };
-  const { token } = await api.post('/v1/tokens', { name, role, ...lifetime });
+  const limits = await limitsOf(api, out, options);
+  const { token } = await api.post('/v1/tokens', { name, role, ...limits, ...lifetime });
   makeOutputPrivate();
   stdout.write(`${JSON.stringify({ urls: ofManagers ?? urls, token, ca, ttl }, null, 2)}\n`);
 }

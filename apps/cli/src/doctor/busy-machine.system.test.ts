@@ -3,7 +3,7 @@ import { unlessHeldUp } from './busy-machine';
 import { failed } from './finding';
 
 const findings = [
-  failed('Docker', 'engine_silent', { socket: 'docker.sock' }),
+  failed('Docker', 'engine_silent.socket', { socket: 'docker.sock' }),
   failed('agent', 'agent_stopped', { maskedUnits: undefined }),
 ];
 

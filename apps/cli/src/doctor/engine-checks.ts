@@ -84,7 +84,7 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
   if (!existsSync(socket)) return [];
   const check = 'Docker';
   const info = await answerOf(socket, 'GET', '/info');
-  if (info === null) return [failed(check, 'engine_silent', { socket })];
+  if (info === null) return [failed(check, 'engine_silent.socket', { socket })];
   const { ServerVersion: version, DockerRootDir, Plugins, Swarm } = infoSchema.parse(info);
   const answer = await answerOf(plugin, 'POST', '/Plugin.Activate');
   const own: Finding =

@@ -12,11 +12,6 @@ type Load<Name extends string, First = Session> = () => Promise<
   Record<NoInfer<Name>, Handler<First>>
 >;
 
-const removingVerbs = new Set([
-  ...['remove', 'delete', 'del', 'revoke', 'unpublish', 'include', 'clear', 'detach'],
-  ...['demote', 'uninstall', 'disable-swarm', 'close', 'leave', 'down', 'unmute'],
-]);
-
 export class SkeinCommand extends Command {
   #ignoresYes = false;
 
@@ -43,13 +38,12 @@ export class SkeinCommand extends Command {
     return this.option('-y, --yes', 'do not ask for confirmation; required without a terminal');
   }
 
-  /** Lets a script give `--yes` to every command that removes something, whether it asks or not. */
-  acceptYesForRemovals(): void {
-    for (const command of this.commands as SkeinCommand[]) command.acceptYesForRemovals();
-    if (!removingVerbs.has(this.name()) || this.options.some(({ long }) => long === '--yes'))
-      return;
+  /** Lets a script give `--yes` to every command, whether it asks or not. */
+  acceptYes(): void {
+    for (const command of this.commands as SkeinCommand[]) command.acceptYes();
+    if (this.commands.length > 0 || this.options.some(({ long }) => long === '--yes')) return;
     this.#ignoresYes = true;
-    this.option('-y, --yes', 'has no effect, since this command does not ask');
+    this.addOption(new Option('-y, --yes').hideHelp());
   }
 
   examples(...lines: string[]): this {

@@ -20,7 +20,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   ],
   'Set up a cluster:': ['install', 'init', 'join', 'leave', 'host', 'cluster', 'access', 'context'],
   'Configure from a file:': ['export', 'diff', 'apply'],
-  'Look into a problem:': ['problem', 'explain', 'flows', 'address', 'events', 'nats'],
+  'Look into a problem:': ['problem', 'alert', 'explain', 'flows', 'address', 'events', 'nats'],
   'Try Skein on this machine:': ['demo', 'up', 'down', 'container', 'exec'],
   'Connect runtimes and tools:': [
     'docker',

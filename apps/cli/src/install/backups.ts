@@ -2,7 +2,6 @@
 
 // eslint-disable-next-line skein/one-reader -- a backup is no text
 import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { tryOr } from '@skein/basics';
@@ -46,8 +45,9 @@ export async function newestBackup(
 }
 
 export async function givenBackup(path: string, clusterId: string): Promise<FoundBackup> {
-  const input = createReadStream(path, { end: maxBackupLineBytes });
-  const [firstLine = ''] = await Array.fromAsync(createInterface({ input }));
+  const [firstLine = ''] = (await text(createReadStream(path, { end: maxBackupLineBytes }))).split(
+    '\n',
+  );
   const label = labelIn(firstLine);
   if (label === undefined) throw invalidField('backup', `'${path}' is not a backup of Skein`);
   const { clusterName = clusterId, takenAt } = label;

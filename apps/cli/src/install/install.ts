@@ -127,6 +127,7 @@ async function installOn(connections: Connections, steps: Steps, options: Instal
   const logins = Object.fromEntries(machines.map(({ name, destination }) => [name, destination]));
   const context = await ensureContext(sshOf(plan.lead), logins, steps);
   const test = await installation.test();
+  await installation.copyBackup();
   const recoveryKey = await installation.unshownRecoveryKey();
   out.show({ version, context, test, recoveryKey, warnings: steps.warnings }, () => [
     '',

@@ -83,6 +83,18 @@ export class Installation {
     if (needsHttps || this.plan.lead.host?.uses443) await this.#useHttps(promotions);
   }
 
+  /** Lets the hosts fetch copies of the backup that have the new hosts and the new token. */
+  async copyBackup(): Promise<void> {
+    const { lead, joins, restore } = this.plan;
+    const workers = [...joins, ...(restore?.workers ?? [])];
+    if (workers.length === 0) return;
+    // A failure shows in `doctor`, and the next hourly run tries again.
+    const runs = [lead, ...workers].map((machine) =>
+      this.needs.sshOf(machine).run('systemctl start skein-upkeep || true'),
+    );
+    await this.needs.steps.out.progress('copying the backup', Promise.all(runs));
+  }
+
   async test(): Promise<TestReport> {
     const report = this.#lead.run('skein cluster test --json || [ $? = 5 ]');
     return JSON.parse(await this.needs.steps.out.progress('testing the cluster', report));
@@ -200,7 +212,10 @@ export class Installation {
       ...(publicAddress === undefined ? [] : ['--public-address', publicAddress]),
       ...(dnsName === undefined ? [] : ['--dns-name', dnsName]),
     ];
-    const { tokenId, warnings } = await this.#lead.skein<SetUp & { tokenId: string }>(command, input);
+    const { tokenId, warnings } = await this.#lead.skein<SetUp & { tokenId: string }>(
+      command,
+      input,
+    );
     await this.#lead.skein(['host', 'token', 'revoke', tokenId]);
     await this.#openFirewall(lead, []);
     this.#warn(lead, warnings);

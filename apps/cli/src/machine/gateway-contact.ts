@@ -63,7 +63,9 @@ export async function contactCluster(token: ClusterToken, from?: string): Promis
   const relayed = token.addresses.map(async (manager, at) => {
     await Promise.race([directEnds, delay(directFirstMs, undefined, { signal: others.signal })]);
     // The gateway has answered, and would say the same through its relay.
-    const fault = await Promise.race([direct[at], undefined]).catch((thrown: unknown) => thrown);
+    const fault = await Promise.race([direct[at]!, Promise.resolve()]).catch(
+      (thrown: unknown) => thrown,
+    );
     if (fault instanceof SkeinError) throw fault;
     await untilTurnOf(manager);
     others.signal.throwIfAborted();

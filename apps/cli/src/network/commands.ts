@@ -51,6 +51,7 @@ export function registerNetworkCommands(program: SkeinCommand): void {
     .option('--label <name=value>', 'set a label; can be repeated', label)
     .option('--remove-label <name>', 'remove a label; can be repeated', repeat)
     .option('--wait <ms>', 'how long to wait until all hosts have programmed it', milliseconds)
+    .yesOption()
     .examples('skein network update web --mtu 1400', 'skein network update web --encrypted')
     .runs(load, 'update');
   network
@@ -58,6 +59,7 @@ export function registerNetworkCommands(program: SkeinCommand): void {
     .aliases(['rm', 'remove'])
     .description('delete a network that has no endpoints')
     .option('--force', 'also delete its endpoints on hosts that are down')
+    .option('--end <protections>', 'needed if it has them: policy, encryption, or both', repeat)
     .yesOption()
     .examples('skein network delete web --yes')
     .runs(load, 'remove');

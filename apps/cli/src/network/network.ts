@@ -84,13 +84,18 @@ interface UpdateOptions extends HostOptions {
   readonly label?: Record<string, string>;
   readonly removeLabel?: string[];
   readonly wait?: number;
+  readonly yes?: boolean;
 }
 
 /** How long to wait for all stages of turning encryption on or off. It is long enough for a second attempt of a handshake. */
 export const stagesWaitMs = 10_000;
 
 export async function update(session: Session, network: string, options: UpdateOptions) {
-  const { wait = options.encrypted === undefined ? undefined : stagesWaitMs, ...given } = options;
+  const {
+    wait = options.encrypted === undefined ? undefined : stagesWaitMs,
+    yes,
+    ...given
+  } = options;
   if (Object.keys(given).length === 0) {
     const message = 'Nothing to change: see `skein network update --help` for the options';
     throw new SkeinError('invalid_request', message);
@@ -102,6 +107,8 @@ export async function update(session: Session, network: string, options: UpdateO
   // That module loads schemas, which would slow down the other commands of this file.
   const { lostAddressWarnings } = await import('./lost-addresses');
   const lostAddresses = await lostAddressWarnings(session.api, network, options.services);
+  const { confirmDeny } = await import('./protections');
+  if (options.policy === 'deny' && !(await confirmDeny(session, network, yes))) return;
   const made = await change(session, network, body, wait);
   for (const warning of lostAddresses) warn(session.out, warning);
   if (options.encrypted !== undefined && wait !== 0) demandStagesPassed(made);
@@ -176,8 +183,10 @@ export async function show(session: Session, network: string) {
 export async function remove(
   { api, out }: Session,
   network: string,
-  options: { force?: boolean; yes?: boolean },
+  options: { force?: boolean; yes?: boolean; end?: string[] },
 ) {
+  const { demandEndsNamed } = await import('./protections');
+  demandEndsNamed(await api.get('/v1/networks/{network}', { network }), options.end);
   if (!(await demandConsent(`Delete network ${network}?`, options.yes))) return;
   const gone = await api.delete('/v1/networks/{network}', { network, force: options.force });
   out.show(gone, () => `deleted ${network} at revision ${gone.revision}`);

@@ -31,7 +31,12 @@ import { cidr, containsCidr } from '@skein/ip';
 import { crossesInternet } from '@skein/share';
 import { managerGateway } from '../client/address';
 import { managerApi } from '../client/api';
-import { recoveryKeyLines, replaceRecoveryKey, storedRecoveryKey } from '../backup/recovery-key';
+import {
+  backupSource,
+  recoveryKeyLines,
+  replaceRecoveryKey,
+  storedRecoveryKey,
+} from '../backup/recovery-key';
 import { invalidField } from '../framework/invalid-field';
 import {
   chooseAddress,
@@ -174,8 +179,9 @@ async function planNew(steps: Steps, options: InitOptions, docker?: Docker): Pro
     return { place, outcome: 'Cluster created. To add a host', setsDefaults: true, carryOut };
   }
   const restore = await import('./restore-host');
-  const loaded = await restore.readBackup(steps, options.restore, options);
-  const backup = await restore.openBackup(steps, loaded, options);
+  const source = backupSource(options.restore, options.recoveryKeyFile);
+  const loaded = await restore.readBackup(steps, source, options);
+  const backup = await restore.openBackup(steps, loaded, source);
   const found = await check(steps, options, backup.keys.host.ports, docker);
   await steps.out.progress('looking for managers', restore.demandLost(backup, found));
   // A manager keeps its name, so that workers need no command.
@@ -212,7 +218,8 @@ async function setUpManager(
 async function planAgain(steps: Steps, existing: HostSetup, options: InitOptions): Promise<Plan> {
   if (options.restore !== undefined) {
     const { demandRestoredFrom, readBackup } = await import('./restore-host');
-    demandRestoredFrom(existing.host, await readBackup(steps, options.restore, options));
+    const source = backupSource(options.restore, options.recoveryKeyFile);
+    demandRestoredFrom(existing.host, await readBackup(steps, source, options));
   }
   if (options.layout !== undefined && options.layout !== layoutOf(existing.host))
     throw invalidField('layout', `the cluster exists; run: skein cluster layout ${options.layout}`);
@@ -270,7 +277,7 @@ async function check(
   await checkClock(steps);
   const open = portsToOpen(chosen, true);
   if (options.firewallCheck !== false)
-  await checkFirewall(steps, { address, peers: [], ports: open, vxlanPort: chosen.ports.vxlan });
+    await checkFirewall(steps, { address, peers: [], ports: open, vxlanPort: chosen.ports.vxlan });
   const whole = (await routedPrefixes()).find((each) =>
     containsCidr(cidr(each), cidr('10.0.0.0/8')),
   );

@@ -13,7 +13,7 @@ import {
   type HostDescription,
   type RestoredPlace,
 } from '@skein/install';
-import { askRecoveryKey } from '../backup/recovery-key';
+import type { BackupSource } from '../backup/backup-source';
 import { writeTarget } from '../backup/restore-target';
 import { invalidField } from '../framework/invalid-field';
 import { loadBackup, markRestored, type LoadedBackup } from '../backup/restore-directory';
@@ -56,12 +56,12 @@ function defaultBump({ takenAt }: BackupHeader): number {
   return Math.min(bumps.least + ageSeconds * bumps.eachSecond, bumps.most);
 }
 
-export function readBackup(steps: Steps, file: string, options: RestoreHostOptions) {
-  return steps.run(
-    'reading the backup',
-    loadBackup(file, options.bump ?? defaultBump, () => undefined),
-    ({ header }) => `Verified the backup of ${time(header.takenAt)}, revision ${header.revision}`,
-  );
+/** It shows no spinner, since it may ask for the recovery key. */
+export async function readBackup(steps: Steps, source: BackupSource, options: RestoreHostOptions) {
+  const loaded = await loadBackup(source, options.bump ?? defaultBump, () => undefined);
+  const { takenAt, revision } = loaded.header;
+  steps.done(`Verified the backup of ${time(takenAt)}, revision ${revision}`);
+  return loaded;
 }
 
 /** Throws unless this host was restored from the same file. In that case a repeated command continues with the host. */
@@ -75,7 +75,7 @@ export function demandRestoredFrom(host: HostDescription, { trailer }: LoadedBac
 export async function openBackup(
   steps: Steps,
   loaded: LoadedBackup,
-  { recoveryKeyFile }: RestoreHostOptions,
+  { keyFor }: BackupSource,
 ): Promise<OpenedBackup> {
   const { sealedKeys, sha256 } = loaded.trailer;
   if (sealedKeys === undefined) {
@@ -89,7 +89,7 @@ export async function openBackup(
     hasOldSecrets: true,
   });
   for (const text of reopened) steps.warn(text);
-  const given = await askRecoveryKey(recoveryKeyFile, sealedKeys.recoveryKeyId);
+  const given = await keyFor(sealedKeys.recoveryKeyId);
   const opened = openKeys(sealedKeys, given, sha256);
   steps.done(`Decrypted the keys of cluster ${opened.host.clusterId}`);
   const list = managersRecordSchema.parse(valueAt(records, keys.managers) ?? { managers: [] });

@@ -7,6 +7,7 @@ import { SkeinError } from '@skein/errors';
 import { contentOf, differences, storeWith } from '@skein/store-etcd';
 import { writeBackup } from '../backup/backup-writer';
 import { epochFor, writeTarget } from '../backup/restore-target';
+import { backupSource } from '../backup/recovery-key';
 import { loadBackup, type LoadedBackup } from '../backup/restore-directory';
 import { demandConsent, type Session } from '../framework/session';
 import { closeEtcd, openEtcd, type EtcdPlace, type LocalMove } from './etcd-place';
@@ -86,7 +87,7 @@ async function writeVerified(
   const source = await copy.read();
   copy.demandSource(source);
   writeBackup(file, storeWith(source, Date.now()), clusterId);
-  const loaded = await loadBackup(file, revisionsSkipped, () => undefined);
+  const loaded = await loadBackup(backupSource(file), revisionsSkipped, () => undefined);
   const [different] = differences(await copy.read(), contentOf(loaded.store));
   if (different === undefined) return loaded;
   rmSync(file, { force: true });

@@ -1,6 +1,6 @@
 // Commands for API tokens.
 
-import { count } from '../framework/command-options';
+import { count, repeat } from '../framework/command-options';
 import type { SkeinCommand } from '../framework/skein-command';
 
 export function registerTokenCommands(program: SkeinCommand): void {
@@ -19,10 +19,13 @@ export function registerTokenCommands(program: SkeinCommand): void {
       '--ttl <duration>',
       'how long the token is valid, such as 30m, 12h or 90d; default: until revoked',
     )
+    .option('--network <name>', 'limit it to this network; repeatable', repeat)
+    .option('--port <port>', 'with --network: a port that it may publish; repeatable', repeat)
     .option('--rate <n>', 'maximum number of requests per second', count)
     .option('--max-body <bytes>', 'maximum size of a request body, such as 4096 or 64KiB')
     .examples(
       'skein token create ci --role operator --ttl 90d',
+      'skein token create contractor --role operator --network shop-default',
       'skein token create wallboard --rate 20',
     )
     .runs(load, 'create');

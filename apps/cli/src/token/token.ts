@@ -2,22 +2,28 @@
 
 import { shellCommand } from '@skein/basics';
 import { parseBytes, time } from '@skein/cli-output';
+import type { AccessView } from '@skein/contracts';
 import { demandConsent, type Session } from '../framework/session';
 import { optionalDuration } from '../output/moment';
 import { idOfToken } from './find-token';
+import { limitsOf, type LimitOptions } from './token-limits';
 
-interface CreateOptions {
+interface CreateOptions extends LimitOptions {
   readonly role: string;
   readonly ttl?: string;
   readonly rate?: number;
   readonly maxBody?: string;
 }
 
+const roleText = ({ role, networks }: Pick<AccessView, 'role' | 'networks'>): string =>
+  networks === undefined ? role : `${role} (only ${networks.join(', ')})`;
+
 export async function create({ api, out }: Session, name: string, options: CreateOptions) {
   const { role, ttl, rate, maxBody } = options;
   const made = await api.post('/v1/tokens', {
     name,
     role,
+    ...(await limitsOf(api, out, options)),
     ttlMs: optionalDuration(ttl, 'ttl'),
     requestsPerSecond: rate,
     maxBodyBytes: maxBody === undefined ? undefined : parseBytes(maxBody, 'max-body'),
@@ -27,16 +33,17 @@ export async function create({ api, out }: Session, name: string, options: Creat
   out.show(made, () => [
     made.token,
     '',
-    `${role} ${made.name} (${made.id}), ${until}; it is not shown again`,
+    `${roleText(made)} ${made.name} (${made.id}), ${until}; it is not shown again`,
     'use it as SKEIN_TOKEN on the command line, or as the HTTP header Authorization: Bearer <token>',
   ]);
 }
 
 export async function list({ api, out }: Session) {
   const tokens = await api.list('/v1/tokens', 'tokens');
-  const rows = tokens.map(({ id, name, role, state, created, by, expiresAt, lastUsedAt }) => {
+  const rows = tokens.map((token) => {
+    const { id, name, state, created, by, expiresAt, lastUsedAt } = token;
     const later = { expires: time(expiresAt), 'last used': time(lastUsedAt) };
-    return { id, name, role, state, created: time(created.at), by, ...later };
+    return { id, name, role: roleText(token), state, created: time(created.at), by, ...later };
   });
   const none =
     'no tokens except those in the configuration; create one with `skein token create <name> --role viewer`';

@@ -1,5 +1,5 @@
-// Fetches secrets from the gateways of the managers. The host proves itself with its own key, and each gateway with a certificate of the
-// cluster.
+// Fetches secrets and copies of the backup from the gateways of the managers. The host proves itself
+// with its own key, and each gateway with a certificate of the cluster.
 
 import { join } from 'node:path';
 import { signText } from '@skein/authority';
@@ -19,6 +19,8 @@ import { Api } from '../client/api';
 
 /** A manager that is down must not delay a promotion for long. */
 const timeoutMs = 3_000;
+/** Enough for the largest copy on a slow line. */
+const copyTimeoutMs = 120_000;
 
 function signed(host: string, textOf: typeof secretsRequestText): SecretsRequest {
   const asked = { host, at: Date.now() };
@@ -44,22 +46,47 @@ export function fetchSecrets(
   return setup.manager === undefined ? untilAnswered(fetch) : fetch();
 }
 
+/** Asks the first manager that is ready, since each answer costs a backup. */
+export async function fetchCopy(setup: HostSetup, list: readonly ManagerEntry[]) {
+  const gatewayOf = gatewaysOf(setup);
+  const active = list.filter(({ state }) => state === 'active');
+  const ready = active.map(async (manager) => {
+    await (await gatewayOf(manager, timeoutMs)).get('/readyz');
+    return manager;
+  });
+  const manager = await Promise.any(ready).catch(() => {
+    throw new SkeinError('unavailable', 'no manager is ready');
+  });
+  const gateway = await gatewayOf(manager, copyTimeoutMs);
+  const request = signed(setup.host.hostId, accessRequestText);
+  return (await gateway.post('/v1/managers:backup-copy', request)).copy;
+}
+
+function gatewaysOf(setup: HostSetup) {
+  const { host, access } = setup;
+  const relays = isRemoteWorker(host) && new ManagerPorts('gateway', relayAccessOf(setup));
+  return async (manager: ManagerEntry, limitMs: number): Promise<Api> => {
+    const { id, address } = manager;
+    const url = `https://${relays ? await relays.placeOf(manager) : hostAndPort(address, host.ports.gateway)}`;
+    const place = { url, ca: access.ca, token: undefined, source: `manager ${id}` };
+    return new Api(place, 1, 'upkeep', () => limitMs);
+  };
+}
+
 /** Asks all other managers. */
 async function newestOf<Reply extends { readonly generation?: number }>(
   setup: HostSetup,
   list: readonly ManagerEntry[],
   fetch: (gateway: Api) => Promise<Reply>,
 ): Promise<Reply> {
-  const { host, access } = setup;
-  const relays = isRemoteWorker(host) && new ManagerPorts('gateway', relayAccessOf(setup));
+  const { host } = setup;
+  const gatewayOf = gatewaysOf(setup);
   const found: Reply[] = [];
   const faults: string[] = [];
   let facts: SkeinError['facts'] = {};
   const ask = async (manager: ManagerEntry): Promise<void> => {
-    const { id, address } = manager;
-    const url = `https://${relays ? await relays.placeOf(manager) : hostAndPort(address, host.ports.gateway)}`;
-    const place = { url, ca: access.ca, token: undefined, source: `manager ${id}` };
-    const gateway = new Api(place, 1, 'upkeep', () => timeoutMs);
+    const { id } = manager;
+    const gateway = await gatewayOf(manager, timeoutMs);
     try {
       found.push(await fetch(gateway));
     } catch (thrown) {

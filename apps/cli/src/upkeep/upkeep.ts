@@ -6,6 +6,7 @@ import { stderr } from '@skein/machine';
 import { backup } from '../backup/backup';
 import { type Api, managerApi } from '../client/api';
 import { untilAnswered } from '../client/until-answered';
+import { fetchCopy } from './fetch-secrets';
 import { managerNeeds } from './manager-needs';
 
 /** The token and the certificate may change during the upkeep. */
@@ -18,6 +19,7 @@ export async function upkeep(): Promise<void> {
     readBackupSchedule: () => untilAnswered(() => gateway().get('/v1/cluster/backup-schedule')),
     writeBackup: (path) =>
       untilAnswered(() => backup({ api: gateway(), out: new Output(false) }, path, {})),
+    fetchCopy,
     note: (text) => stderr.line(text),
   });
   for (const { message } of faults) stderr.line(message);

@@ -44,6 +44,8 @@ export interface LiveState {
   readonly reachability: Reachability | undefined;
   /** Role of the page's token; undefined until it is known. */
   readonly role: Role | undefined;
+  /** The only networks that the page's token has. Undefined: the whole cluster, or not known yet. */
+  readonly ownNetworks?: readonly string[] | undefined;
   /** Events since the page was opened, latest first. */
   readonly heard: readonly Heard[];
 }
@@ -216,7 +218,7 @@ export class Live {
   }
 
   async #askHosts(): Promise<void> {
-    if (!this.#wants('hosts')) return;
+    if (!this.#wants('hosts') || !this.hasWholeCluster) return;
     const [hosts, reachability] = await Promise.all([
       readHosts(this.client),
       this.client.ask('/v1/reachability', {}, limitMs),
@@ -236,12 +238,19 @@ export class Live {
 
   /** Polled only until it is known, since the role of a token never changes. */
   async #askRole(): Promise<void> {
-    const { role } = await this.client.ask('/v1/tokens/self', {}, limitMs);
-    this.#set({ role });
+    const { role, networks } = await this.client.ask('/v1/tokens/self', {}, limitMs);
+    this.#set({ role, ownNetworks: networks });
     this.#repeats.role.close();
+    this.#repeats.cluster.now();
+  }
+
+  /** False until the token is known. A request that it may not send would sign the page out. */
+  get hasWholeCluster(): boolean {
+    return this.#state.role !== undefined && this.#state.ownNetworks === undefined;
   }
 
   async #askCluster(): Promise<void> {
+    if (!this.hasWholeCluster) return;
     const status = await this.client.ask('/v1/cluster', {}, limitMs).catch(noAnswer);
     const at = Date.now();
     this.#see(status === null ? { kind: 'noLeader', at } : { kind: 'cluster', at, status });

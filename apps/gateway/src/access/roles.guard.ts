@@ -4,6 +4,8 @@ import { Inject, Injectable, type CanActivate, type ExecutionContext } from '@ne
 import { CONFIG } from '@skein/service-boot';
 import type { FastifyRequest } from 'fastify';
 import type { GatewayConfig } from '../gateway.config';
+import { notForNetworks } from './network-scope';
+import { scopedRoutes } from './scoped-routes';
 import { TokenCache } from './token-cache';
 import { anonymous, authenticator, authorize, type Authenticate } from './tokens';
 
@@ -30,6 +32,8 @@ export class RolesGuard implements CanActivate {
     }
     const caller = request.caller ?? this.#authenticate(request.headers.authorization);
     authorize(caller, route.role);
+    if (caller.networks !== undefined && !Object.hasOwn(scopedRoutes, route.operation))
+      throw notForNetworks('use this request');
     request.caller = caller;
   }
 }

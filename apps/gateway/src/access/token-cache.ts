@@ -81,7 +81,7 @@ export class TokenCache {
     }
     const record = this.#records.get(id);
     const known = Buffer.from(record?.digest ?? '0'.repeat(64), 'hex');
-    if (!timingSafeEqual(known, sha256(token)) || record === undefined) {
+    if (!timingSafeEqual(known, digestOf(token, record)) || record === undefined) {
       const message = 'Invalid token: it was revoked, is mistyped, or belongs to another cluster';
       throw new SkeinError('unauthenticated', message);
     }
@@ -127,7 +127,7 @@ export class TokenCache {
     const record: AccessRecord = {
       ...rest,
       id,
-      digest: sha256(token).toString('hex'),
+      digest: digestOf(token, rest).toString('hex'),
       created: { request: by.requestId, at: now, author: by.author },
       by: by.name,
       ...(ttlMs === undefined ? {} : { expiresAt: now + ttlMs }),
@@ -263,7 +263,7 @@ export class TokenCache {
 
   /** Throws `unauthenticated` if the token has expired. */
   #callerOf(record: AccessRecord): Caller {
-    const { id, name, role, requestsPerSecond, maxBodyBytes, expiresAt } = record;
+    const { id, name, role, networks, ports, requestsPerSecond, maxBodyBytes, expiresAt } = record;
     if (this.#isExpired(record)) {
       throw new SkeinError('unauthenticated', 'Token expired', { facts: { expiresAt } });
     }
@@ -271,7 +271,7 @@ export class TokenCache {
     const chain = [...new Set([creator, ...creators])];
     chain.splice(maxCreators / 2, Math.max(0, chain.length - maxCreators));
     const author: Author = { kind: 'token', name, creators: chain };
-    return { id, name, role, author, requestsPerSecond, maxBodyBytes };
+    return { id, name, role, networks, ports, author, requestsPerSecond, maxBodyBytes };
   }
 
   /** Remaining lifetime of the token in milliseconds. Throws if it is no longer valid for `role`. */
@@ -304,8 +304,11 @@ function recordOf(kv: KeyValue): AccessRecord {
   return accessRecordSchema.parse(JSON.parse(kv.value));
 }
 
-function sha256(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
+/** The digest covers the networks. So a gateway that ignores them refuses the token (P13). */
+function digestOf(token: string, { networks = [] }: Pick<AccessRecord, 'networks'> = {}): Buffer {
+  return createHash('sha256')
+    .update([token, ...networks].join(' '))
+    .digest();
 }
 
 function randomId(): string {

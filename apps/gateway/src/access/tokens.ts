@@ -17,6 +17,10 @@ export interface Caller {
   readonly id: string;
   readonly name: string;
   readonly role: Role;
+  /** The names of the only networks that the token has. Absent: the whole cluster. */
+  readonly networks?: readonly string[] | undefined;
+  /** The ports that a token with `networks` may publish. */
+  readonly ports?: readonly number[] | undefined;
   /** Absent for an anonymous caller. */
   readonly author?: Author | undefined;
   /** The token is from the gateway's configuration, so it is valid as long as the gateway runs. */

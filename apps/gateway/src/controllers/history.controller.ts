@@ -11,6 +11,9 @@ import {
   tryConnectionContract,
 } from '@skein/contracts';
 import * as z from 'zod';
+import { NetworkScope } from '../access/network-scope';
+import { eventFilter } from '../access/scoped-routes';
+import { pageOfEvents } from '../streams/event-page';
 import { EventFeed } from '../streams/event-feed';
 import { prefersJson } from '../http/preference';
 import { networkParam, type Of } from '../routes/path-parameters';
@@ -181,13 +184,15 @@ export class HistoryController {
     asJson: { schema: eventsContract.reply, example: { events: [], revision: 18 } },
     errors: ['revision_compacted', 'revision_future'],
   })
-  streamEvents({ query }: Query<typeof eventsQuery>, context: RouteContext) {
+  async streamEvents({ query }: Query<typeof eventsQuery>, context: RouteContext) {
+    const scope = NetworkScope.of(context);
+    const isShown = scope && (await eventFilter(scope));
     const { method, headers } = context.request;
     if (method === 'GET' && prefersJson(headers.accept))
-      return context.ask(eventsContract, { from: 0, ...query });
+      return pageOfEvents(context.ask, { from: 0, ...query }, isShown);
     return this.streams.open(context, ({ response, takeOver, requestId, tokenEnd }) => {
       const from = resumeRevision(context) ?? query.from;
-      const wanted = { from, prefix: query.prefix, by: query.by, requestId, tokenEnd };
+      const wanted = { from, prefix: query.prefix, by: query.by, isShown, requestId, tokenEnd };
       return this.feed.stream(response, wanted, takeOver);
     });
   }

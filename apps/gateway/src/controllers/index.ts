@@ -4,6 +4,8 @@ import type { TaggedRoute } from '../routes/route';
 import { routesOf } from '../routes/route.decorator';
 import { AccessController } from './access.controller';
 import { AddressesController } from './addresses.controller';
+import { AlertsController } from './alerts.controller';
+import { BackupCopiesController } from './backup-copies.controller';
 import { BackupScheduleController } from './backup-schedule.controller';
 import { ClusterTestsController } from './cluster-tests.controller';
 import { ClusterController } from './cluster.controller';
@@ -57,10 +59,12 @@ export const apiControllers = [
   TokensController,
   AccessController,
   ProblemsController,
+  AlertsController,
   HistoryController,
   ClusterController,
   ClusterTestsController,
   ReplicasController,
+  BackupCopiesController,
   MetricsController,
   KvController,
   LeasesController,

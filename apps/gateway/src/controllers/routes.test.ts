@@ -50,6 +50,7 @@ describe('route table', () => {
   // Add a new route to this list. Never remove a released one.
   it('has exactly the listed paths', () => {
     expect(named.map(({ name }) => name).toSorted()).toEqual([
+      'DELETE /v1/alerts/{alert}',
       'DELETE /v1/cluster/alarms',
       'DELETE /v1/cluster/members/{member}',
       'DELETE /v1/exclusions',
@@ -67,6 +68,7 @@ describe('route table', () => {
       'DELETE /v1/tokens/{token}',
       'GET /v1/access',
       'GET /v1/addresses/{address}',
+      'GET /v1/alerts',
       'GET /v1/cluster',
       'GET /v1/cluster/alarms',
       'GET /v1/cluster/backup',
@@ -126,6 +128,8 @@ describe('route table', () => {
       'POST /v1/access/nats-credentials',
       'POST /v1/access:remove',
       'POST /v1/addresses:audit',
+      'POST /v1/alerts',
+      'POST /v1/alerts/{alert}:test',
       'POST /v1/cluster/leader',
       'POST /v1/cluster/members',
       'POST /v1/cluster/members/{member}:demote',
@@ -158,6 +162,7 @@ describe('route table', () => {
       'POST /v1/leases/{lease}:keepalive',
       'POST /v1/managers',
       'POST /v1/managers:access',
+      'POST /v1/managers:backup-copy',
       'POST /v1/managers:roll-out',
       'POST /v1/managers:secrets',
       'POST /v1/managers:set-layout',

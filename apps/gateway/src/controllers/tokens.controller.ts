@@ -8,6 +8,7 @@ import {
   pageOf,
   revisionSchema,
   roles,
+  SkeinError,
 } from '@skein/contracts';
 import * as z from 'zod';
 import type { Body, Input, Params, RouteContext } from '../routes/route';
@@ -54,6 +55,14 @@ export class TokensController {
     isUnkeyed: true,
   })
   createToken({ body }: Body<typeof accessRequestSchema>, { caller, requestId }: RouteContext) {
+    if (body.networks !== undefined && body.role === 'admin') {
+      const message = 'A token for some networks has the role viewer or operator';
+      throw new SkeinError('invalid_request', message, { field: 'role' });
+    }
+    if (body.networks === undefined && body.ports !== undefined) {
+      const message = 'Only a token for some networks is limited to ports';
+      throw new SkeinError('invalid_request', message, { field: 'ports' });
+    }
     return this.tokens.create(body, { ...caller, requestId });
   }
 
@@ -77,14 +86,19 @@ export class TokensController {
   }
 
   @Route('GET', '/v1/tokens/self', {
-    summary: 'Shows the name and the role of the token that the request was sent with.',
+    summary:
+      'Shows the name, the role and the networks of the token that the request was sent with.',
     role: 'viewer',
     returns: 'The token.',
-    reply: z.object({ name: z.string(), role: z.enum(roles) }),
+    reply: z.object({
+      name: z.string(),
+      role: z.enum(roles),
+      networks: z.array(z.string()).optional(),
+    }),
     example: { name: 'ci', role: 'operator' },
   })
-  showOwnToken(_: Input, { caller: { name, role } }: RouteContext) {
-    return { name, role };
+  showOwnToken(_: Input, { caller: { name, role, networks } }: RouteContext) {
+    return { name, role, networks: networks && [...networks] };
   }
 
   @Route('DELETE', '/v1/tokens/{token}', {

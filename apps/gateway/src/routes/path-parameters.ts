@@ -30,6 +30,7 @@ const resources = {
   host: resource(referenceSchema, 'Name or id of a host.', 'h1', 'host_not_found'),
   member: resource(idSchema, 'Id of a manager.', 'm4', 'member_not_found'),
   replica: resource(idSchema, 'Id of a manager.', 'm2', 'member_not_found'),
+  alert: resource(anyCaseNameSchema, 'Name of an alert.', 'ops', 'alert_not_found'),
   lease: resource(leaseIdSchema, 'Name of a lease.', 'l1', 'lease_not_found'),
   test: resource(getTestContract.request.shape.test, 'Id of a test.', 'k3x9d0qa', 'test_not_found'),
   address: { schema: addressSchema.meta({ example: '10.1.0.2' }), missing: 'address_not_found' },

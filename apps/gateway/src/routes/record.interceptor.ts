@@ -26,7 +26,7 @@ const withOwnEvents = new Set([
 
 /** These only read, carry the data of a connection, or keep the users' own keys in the store. */
 const withoutEvents = new Set([
-  ...['checkPlan', 'enrol', 'managerSecrets', 'clusterAccess'],
+  ...['checkPlan', 'enrol', 'managerSecrets', 'clusterAccess', 'backupCopy'],
   ...['readForward', 'writeForward', 'readForwardBytes', 'writeForwardBytes', 'closeForward'],
   ...['grantLease', 'keepLeaseAlive', 'revokeLease'],
 ]);

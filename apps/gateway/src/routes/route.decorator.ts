@@ -19,6 +19,7 @@ import { MetadataScanner, Reflector } from '@nestjs/core';
 import { RouteConfig } from '@nestjs/platform-fastify';
 import type { NamesIn, Replies } from '@skein/gateway-client';
 import * as z from 'zod';
+import { scopedRoutes } from '../access/scoped-routes';
 import { ContextPipe } from './context.pipe';
 import { HeadersInterceptor } from './headers.interceptor';
 import { IdempotencyInterceptor } from './idempotency.interceptor';
@@ -33,6 +34,7 @@ import {
   type TaggedRoute,
   type WholeInput,
 } from './route';
+import { ScopeInterceptor } from './scope.interceptor';
 import { ZodPipe } from './zod.pipe';
 
 /** The heading of a controller's routes in the API documentation. */
@@ -93,6 +95,7 @@ function decoratorsOf(route: DeclaredRoute): MethodDecorator[] {
     // For `routesOf`, and for Fastify's hooks.
     SetMetadata(routeKey, route),
     RouteConfig({ route }),
+    ...(route.operation in scopedRoutes ? [UseInterceptors(ScopeInterceptor)] : []),
     ...(locksKey ? [UseInterceptors(IdempotencyInterceptor)] : []),
     ...(isRecorded(route) ? [UseInterceptors(RecordInterceptor)] : []),
     ...(hasHeaders ? [UseInterceptors(HeadersInterceptor)] : []),

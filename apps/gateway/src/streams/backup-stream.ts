@@ -26,18 +26,29 @@ export async function streamBackup(
   clusterName?: string,
 ): Promise<void> {
   const { response } = context;
-  const chunk = await fetchChunk(context, replica, undefined, 0);
-  const first = { ...chunk, header: { ...chunk.header, clusterName } };
+  const { header, pieces } = await readBackup(replica, context, seal, clusterName);
   context.takeOver();
   response.writeHead(200, {
     'content-type': backupContentType,
-    'content-disposition': `attachment; filename="${fileName(first.header)}"`,
+    'content-disposition': `attachment; filename="${fileName(header)}"`,
     'cache-control': 'no-store',
     'x-request-id': context.requestId,
   });
-  const next = (backup: string, offset: number) => fetchChunk(context, replica, backup, offset);
-  for await (const bytes of backupFile(first, next, seal)) await write(response, bytes);
+  for await (const bytes of pieces) await write(response, bytes);
   response.end();
+}
+
+/** Returns the header, and the whole file in pieces. */
+export async function readBackup(
+  replica: string,
+  context: Pick<StreamContext, 'ask' | 'tokenEnd'>,
+  seal: Seal | undefined,
+  clusterName: string | undefined,
+): Promise<{ header: BackupHeader; pieces: AsyncIterable<Uint8Array> }> {
+  const chunk = await fetchChunk(context, replica, undefined, 0);
+  const header = { ...chunk.header, clusterName };
+  const next = (backup: string, offset: number) => fetchChunk(context, replica, backup, offset);
+  return { header, pieces: backupFile({ ...chunk, header }, next, seal) };
 }
 
 export function fileName(

@@ -36,6 +36,8 @@ export interface FeedRequest {
   readonly prefix: string | undefined;
   /** The name of an author. Events that are not in the history have none. */
   readonly by?: string | undefined;
+  /** Default: all events. */
+  readonly isShown?: ((event: TransientEvent) => boolean) | undefined;
   readonly requestId: string;
   /** Aborts when the client's token is no longer valid, with the error as its reason. */
   readonly tokenEnd: AbortSignal;
@@ -111,13 +113,14 @@ export class EventFeed {
   }
 
   async #feed(reader: Reader, request: FeedRequest, takeOver: () => void): Promise<void> {
+    const { isShown = () => true } = request;
     let next = request.from ?? (await this.#page(request, 0, 1)).revision + 1;
     request.tokenEnd.throwIfAborted();
     takeOver();
     if (!reader.open) return;
     reader.begin(request.requestId, Math.max(0, next - 1));
     while (reader.open) {
-      if (request.by === undefined) await reader.sendTransient();
+      if (request.by === undefined) await reader.sendTransient(isShown);
       const page = await this.#page(request, next, pageSize).catch((thrown: unknown) => {
         const { code } = SkeinError.from(thrown);
         if (code !== 'revision_future') reader.comment(`history: ${code}`);
@@ -126,7 +129,7 @@ export class EventFeed {
       const { events, resumeAt } = wholeRevisions(page?.events ?? [], pageSize, next);
       next = resumeAt;
       if (events.length === 0) await reader.wait();
-      else await reader.send(events);
+      else await reader.send(events.filter(isShown));
     }
   }
 
@@ -196,8 +199,8 @@ class Reader {
     this.#waiters.check();
   }
 
-  async sendTransient(): Promise<void> {
-    const waiting = this.#transient.splice(0);
+  async sendTransient(isShown: (event: TransientEvent) => boolean): Promise<void> {
+    const waiting = this.#transient.splice(0).filter(isShown);
     if (waiting.length === 0) return;
     await this.#write(waiting.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(''));
   }

@@ -149,7 +149,7 @@ export class Side {
   deleteNetworks(isChosen: (name: string) => boolean): Promise<void> {
     return soon(async () => {
       for (const name of (await this.networkNames()).filter(isChosen))
-        await this.machines.skein(`network delete ${name} --yes`);
+        await this.machines.skein(`network delete ${name} --yes --end policy,encryption`);
     }, 30_000);
   }
 }

@@ -28,7 +28,7 @@ export async function denyAfterAudit(project: Project): Promise<void> {
   for (const event of [firstStart, failoverAndBack]) await event.run(project, switchOver);
   await project.skein(`policy suggest ${network} >suggested.yaml`);
   await project.skein(`policy apply ${network} -f suggested.yaml`);
-  await project.skein(`network update ${network} --policy deny`);
+  await project.skein(`network update ${network} --policy deny --yes`);
   const rules = await project.skein(`policy list ${network}`);
   demand(/=client +service=primary +5432/.test(rules), `no rule names the alias: ${rules}`);
   await project.remove();

@@ -93,7 +93,7 @@ export async function removeWorker(operator: Operator): Promise<void> {
   await operator.hosts.try(worker, `docker rm -f checked-${worker}; skein leave --yes`);
   await operator.hosts.destroy(worker);
   await Promise.all(hostIds.map((host) => operator.hosts.on(host, `docker rm -f checked-${host}`)));
-  await soon(() => operator.skein(`network delete ${network} --yes`));
+  await soon(() => operator.skein(`network delete ${network} --yes --end policy,encryption`));
 }
 
 /** A host that has just started knows nothing about its paths. */

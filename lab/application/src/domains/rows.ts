@@ -52,7 +52,7 @@ export const learn: Row = async (scene) => {
   const targets = applied.match(/(?<=from service=web to ).*/g)?.join('; ') ?? applied;
   const wanted = ['api', 'moving', 'www'].map((name) => `domain=${name}.allowed.test, port 8081`);
   demandEqual('the suggested rules', targets, wanted.join('; '));
-  const switched = await scene.printedBy(`network update ${network} --policy deny`);
+  const switched = await scene.printedBy(`network update ${network} --policy deny --yes`);
   demand(!switched.includes('warning'), switched);
   await scene.demandEnforced();
   await demandDownloads(scene);

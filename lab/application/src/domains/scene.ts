@@ -66,7 +66,9 @@ export class Scene {
     );
     await this.#stopSites?.();
     await this.operator.hosts.outside(internetSettings('delete'));
-    await soon(() => this.operator.skein(`network delete ${network} --yes`));
+    await soon(() =>
+      this.operator.skein(`network delete ${network} --yes --end policy,encryption`),
+    );
   }
 
   sh(script: string): Promise<string> {

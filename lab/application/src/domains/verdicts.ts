@@ -81,7 +81,7 @@ export const verdicts: Row = async (scene) => {
   await operator.skein(`network update ${network} --outbound --confined`);
   await scene.sh(`${ofBridges('rm')}; ${podmanRules('-D')}`);
   for (const name of Object.keys(otherNetworks))
-    await soon(() => operator.skein(`network delete ${name} --yes`));
+    await soon(() => operator.skein(`network delete ${name} --yes --end policy,encryption`));
   const wrong = outcomes.filter(({ isRight }) => !isRight).map(({ text }) => text);
   demand(wrong.length === 0, `seed ${seed}:\n${wrong.join('\n')}`);
   const passed = outcomes.filter(({ passes }) => passes).length;

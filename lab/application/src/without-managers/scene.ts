@@ -110,7 +110,7 @@ export class Scene {
     await Promise.all([
       operator.compose('h2', 'up -d --scale web=2 web'),
       operator.compose('h3', 'rm --stop --force nginx web'),
-      operator.skein(`network delete ${sideNetwork} --yes`),
+      operator.skein(`network delete ${sideNetwork} --yes --end policy,encryption`),
       ...[front, back].map(async (network) => {
         await operator.skein(
           `network update ${network} --no-encrypted --policy allow --no-discovery`,

@@ -1,6 +1,7 @@
 // Authentication and authorization on NATS: keys, permissions, signed credentials and TLS certificates.
 
 export { hostInboxPrefix, inboxPrefixOf } from '@skein/contracts';
+export { alertKeyOf } from './alert-key';
 export * from './certificates';
 export { nativeKeyPair } from './key-pair';
 export {

@@ -2,7 +2,7 @@
 // shown once. Only its digest is stored.
 
 import * as z from 'zod';
-import { idSchema, timeSchema } from './names';
+import { anyCaseNameSchema, idSchema, timeSchema } from './names';
 import { causeSchema } from './state';
 
 /** In ascending order: each role may do everything that the earlier ones may. */
@@ -15,9 +15,15 @@ export const tokenDigestSchema = z
   .regex(/^[0-9a-f]{64}$/, 'expected the SHA-256 digest of a token in hexadecimal');
 
 export const maxTokenRequestsPerSecond = 100_000;
+const maxTokenNetworks = 20;
+const maxTokenPorts = 100;
 const accessShape = {
   name: z.string().min(1).max(64),
   role: z.enum(roles),
+  /** By name, so that it also has a network that is created again. Absent: the whole cluster. */
+  networks: z.array(anyCaseNameSchema).min(1).max(maxTokenNetworks).optional(),
+  /** The ports of hosts that a token with `networks` may publish. */
+  ports: z.array(z.int().min(1).max(65_535)).max(maxTokenPorts).optional(),
   /** Further requests are refused as `overloaded`. Absent: the gateway's limit. */
   requestsPerSecond: z.int().min(1).max(maxTokenRequestsPerSecond).optional(),
   /** Larger bodies are refused. Absent: the gateway's limit. */

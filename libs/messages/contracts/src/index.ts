@@ -39,6 +39,7 @@ export * from './network-commands';
 export * from './share';
 export * from './faults';
 export * from './problems';
+export * from './alerts';
 export * from './hidden-values';
 export * from './host-agent';
 export * from './reachability';

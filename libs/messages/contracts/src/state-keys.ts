@@ -102,6 +102,9 @@ export const keys = {
   problems: `${stateRoot}problem/`,
   /** The problems that operators have muted. */
   mutes: `${stateRoot}mutes`,
+  /** A receiver of alerts, with its encrypted URL and the messages that wait for it. */
+  alert: (name: string) => `${stateRoot}alert/${name}`,
+  alerts: `${stateRoot}alert/`,
   backupSchedule: `${stateRoot}backup-schedule`,
   /** The public half, to which managers encrypt the cluster's keys in backups. */
   recoveryKey: `${stateRoot}recovery-key`,

@@ -33,6 +33,7 @@ export interface GetReplies {
   '/readyz': { readonly leaderId: string; readonly revision: number };
   '/v1/access': Paged<{ readonly entries: contracts.AccessEntry[] }>;
   '/v1/addresses/{address}': ReplyOf<typeof contracts.addressHistoryContract>;
+  '/v1/alerts': ReplyOf<typeof contracts.listAlertsContract>;
   '/v1/cluster': contracts.ClusterStatus & { readonly natsVersion?: string };
   '/v1/cluster/alarms': ReplyOf<typeof contracts.alarmsContract>;
   '/v1/cluster/backup-schedule': contracts.BackupSchedule;
@@ -73,7 +74,11 @@ export interface GetReplies {
   '/v1/networks/{network}/services/{service}': contracts.ServiceView;
   '/v1/reachability': ReplyOf<typeof contracts.reachabilityContract>;
   '/v1/tokens': Paged<{ readonly tokens: contracts.AccessView[] }>;
-  '/v1/tokens/self': { readonly name: string; readonly role: contracts.Role };
+  '/v1/tokens/self': {
+    readonly name: string;
+    readonly role: contracts.Role;
+    readonly networks?: string[] | undefined;
+  };
   '/v1/traffic': contracts.Traffic;
 }
 
@@ -111,6 +116,8 @@ export interface PostReplies {
   '/v1/join-tokens': ReplyOf<typeof contracts.createJoinTokenContract> & {
     readonly clusterToken?: string;
   };
+  '/v1/alerts': contracts.AlertView;
+  '/v1/alerts/{alert}:test': ReplyOf<typeof contracts.testAlertContract>;
   '/v1/kv/txn': ReplyOf<typeof contracts.transactionContract>;
   '/v1/cluster/tests': contracts.TestReport;
   '/v1/kv:compact': ReplyOf<typeof contracts.compactContract>;
@@ -118,6 +125,7 @@ export interface PostReplies {
   '/v1/leases/{lease}:keepalive': ReplyOf<typeof contracts.keepAliveContract>;
   '/v1/managers': ReplyOf<typeof contracts.listManagersContract>;
   '/v1/managers:access': contracts.AccessReply;
+  '/v1/managers:backup-copy': { readonly copy?: string | undefined };
   '/v1/managers:roll-out': Record<string, never>;
   '/v1/managers:secrets': { readonly secrets: unknown };
   '/v1/managers:set-layout': ReplyOf<typeof contracts.listManagersContract>;
@@ -159,6 +167,7 @@ export interface PatchReplies {
 }
 
 export interface DeleteReplies {
+  '/v1/alerts/{alert}': ReplyOf<typeof contracts.removeAlertContract>;
   '/v1/cluster/alarms': ReplyOf<typeof contracts.clearAlarmContract>;
   '/v1/cluster/members/{member}': ReplyOf<typeof contracts.changeMembersContract>;
   '/v1/exclusions': ReplyOf<typeof contracts.includeContract>;

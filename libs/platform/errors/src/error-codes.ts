@@ -70,6 +70,7 @@ export const errorCodes = {
   lease_not_found: entry(404, 'notFound', 'Lease not found'),
   key_not_found: entry(404, 'notFound', 'Key not found'),
   token_not_found: entry(404, 'notFound', 'Token not found'),
+  alert_not_found: entry(404, 'notFound', 'Alert not found'),
   target_not_found: entry(404, 'notFound', 'Metrics target not found'),
   member_not_found: entry(404, 'notFound', 'Member not found'),
   agent_not_installed: entry(404, 'notFound', 'No agent installed on this machine'),

@@ -28,7 +28,8 @@ export function missingNameProblem(
     );
   }
   const stopped = view.stoppedNote(network.id, name);
-  if (stopped !== '') return saying(textOf('name_not_found.stopped', { asked, stopped }));
+  if (stopped !== '')
+    return { ...saying(textOf('name_not_found.stopped', { asked, stopped })), severity: 'broken' };
   const elsewhere = state.networks().flatMap((other) => {
     const [bearer] = bearersOf(state, other.id, name);
     return bearer === undefined ? [] : { network: other, bearer };

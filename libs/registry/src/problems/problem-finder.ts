@@ -10,6 +10,7 @@ import {
 } from '@skein/contracts';
 import { Deadline, type FailingTasks, type Messenger, type RequestContext } from '@skein/messaging';
 import { ofCluster, raise, type RaisedProblem } from '@skein/problems';
+import type { Alerts } from '../alerts/alerts';
 import type { Domain } from '../domain';
 import type { Managers } from '../managers/managers';
 import type { Needs } from '../needs';
@@ -32,6 +33,7 @@ export interface ProblemSources extends Needs<'store' | 'time'> {
   readonly messenger: Pick<Messenger, 'request'>;
   readonly failingTasks: FailingTasks['failures'];
   readonly historyFault: () => string | undefined;
+  readonly alerts?: Pick<Alerts, 'follow' | 'problems'>;
 }
 
 /** `skein doctor` must have the list within five seconds. */
@@ -147,10 +149,11 @@ export class ProblemFinder {
   }
 
   #ownProblems(): RaisedProblem[] {
-    const { domain, failingTasks, historyFault } = this.sources;
+    const { domain, failingTasks, historyFault, alerts } = this.sources;
     const fault = historyFault();
     return [
       ...(fault === undefined ? [] : [raise('history_failed', ofCluster, { fault })]),
+      ...(alerts?.problems() ?? []),
       ...failingTasks().map((failure) =>
         raise('task_failing', ofCluster, failure, { title: 'registry' }),
       ),

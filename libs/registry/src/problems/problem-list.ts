@@ -106,7 +106,9 @@ export class ProblemList {
     }
     const causes = shortened(this.#tracker.announced()).toReversed();
     this.causes = [...new Map(causes.map((cause) => [keyOf(cause), cause])).values()];
-    if (this.#cancel !== undefined) void this.#writes.run();
+    if (this.#cancel === undefined) return;
+    void this.#writes.run();
+    this.options.alerts?.follow(shortened(this.#tracker.lasting()));
   }
 
   async #readStored(): Promise<Set<string>> {

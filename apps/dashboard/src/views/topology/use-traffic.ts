@@ -14,6 +14,7 @@ export function useTraffic(): Rates {
   useEffect(() => {
     const repeat = live.repeat(
       async () => {
+        if (!live.hasWholeCluster) return;
         const now = await client.ask('/v1/traffic', {}, everyMs * 4);
         setRates(ratesOf(former.current, now));
         former.current = now;

@@ -5,7 +5,7 @@
 import type { AgentEvent, Part, ShareChanges } from '@skein/agent';
 import { elapsed, every, Rounds } from '@skein/basics';
 import { EngineNotRunning } from '@skein/machine';
-import type { Report } from '@skein/problems';
+import { report, type Report } from '@skein/problems';
 import type { Container, ListedContainer } from './container';
 import { renamed, withoutFuture } from './leftovers/kept-addresses';
 import { ContainerReporter, type ContainerReporterOptions } from './reports/container-reporter';
@@ -29,6 +29,9 @@ const reconnectMs = 1_000;
 /** The containers of a starting engine wait for their names. */
 const reconnectToStartingMs = 200;
 
+/** Longer than a restart of Docker, or the time between its stop and the agent's at a shutdown. */
+const awayForMs = 30_000;
+
 export class RuntimeSync<Inspected extends Container = Container> implements Part {
   readonly reporter: ContainerReporter<Inspected>;
   readonly starts: FailedStarts;
@@ -39,6 +42,8 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   #state: 'new' | 'connected' | 'stopped' = 'new';
   #activeAtMs = 0;
   #comparedAtMs = 0;
+  /** Since when the runtime has not answered. One that is starting counts as an answer. */
+  #awaySinceMs: number | undefined;
   #cancelInterval: (() => void) | undefined;
   /** The networks with discovery and their variables, as last seen. */
   #discoveryOptions = '';
@@ -87,7 +92,14 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
   }
 
   problems(): Report[] {
-    return this.reporter.problems;
+    const { runtime, endpoints, errors, time } = this.options;
+    const isAway = time.monotonicMs() - (this.#awaySinceMs ?? Infinity) >= awayForMs;
+    // Podman has no process that must run.
+    const isMissed =
+      isAway &&
+      errors.runtime === 'docker' &&
+      (runtime.endpoints().size > 0 || endpoints.stopped.some((use) => runtime.keeps(use)));
+    return isMissed ? [report('engine_silent.stopped', {})] : this.reporter.problems;
   }
 
   async stop(): Promise<void> {
@@ -172,8 +184,9 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
         await ended;
       } catch (thrown) {
         if (!signal.aborted) errors.failed('events', thrown);
-        if (thrown instanceof EngineNotRunning && thrown.isStarting)
-          pauseMs = reconnectToStartingMs;
+        const isStarting = thrown instanceof EngineNotRunning && thrown.isStarting;
+        if (isStarting) pauseMs = reconnectToStartingMs;
+        this.#awaySinceMs = isStarting ? undefined : (this.#awaySinceMs ?? time.monotonicMs());
       }
       if (!signal.aborted) await elapsed(time, pauseMs);
     }
@@ -195,7 +208,9 @@ export class RuntimeSync<Inspected extends Container = Container> implements Par
     const { runtime, survey = () => runtime.list(), errors, time } = this.options;
     this.#comparedAtMs = time.monotonicMs();
     return errors.attempt('compare', async () => {
-      await this.reporter.reportAll(await survey());
+      const containers = await survey();
+      this.#awaySinceMs = undefined;
+      await this.reporter.reportAll(containers);
       this.starts.refresh();
       this.releaseRemoved();
     });

@@ -12,7 +12,7 @@ export class TaskErrors {
   #isStopped = false;
 
   constructor(
-    private readonly runtime: RuntimeName,
+    readonly runtime: RuntimeName,
     private readonly logger: Logger,
   ) {}
 

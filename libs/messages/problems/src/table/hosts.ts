@@ -29,9 +29,16 @@ export const hostProblems = {
     severity: 'broken',
     text: 'Docker does not answer on this host.',
     remedy: 'Restart Docker.',
-    message: 'no engine answers at {socket}',
+    message: {
+      socket: 'no engine answers at {socket}',
+      stopped: {
+        says: "Docker does not answer, although it has containers in Skein's networks",
+        steps: [{ run: 'systemctl restart docker', on: 'HOST' }],
+      },
+    },
     // A restart also starts an engine that is stopped.
     steps: [{ run: 'systemctl restart docker' }],
+    followsOnHost: ['engine_silent'],
     restsOnTimeout: true,
   },
   plugin_unavailable: {

@@ -136,6 +136,7 @@ export const networkProblems = {
     facts: 'The label skein.publish of NAME has no effect: {fault}',
   },
   port_without_backend: {
+    severity: 'broken',
     text: 'A published port leads to no running container.',
     remedy: 'Start a container of the service, or close the port.',
     facts:

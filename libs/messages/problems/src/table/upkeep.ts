@@ -36,6 +36,16 @@ export const upkeepProblems = {
     message: 'cannot record history: {fault}',
     title: 'registry',
   },
+  alert_failing: {
+    text: 'A receiver of alerts does not take them.',
+    remedy: 'Check that receiver, or add it again with the right URL. Skein keeps trying.',
+    message: {
+      webhook: { says: '{name} does not take its messages: {fault}', severity: 'broken' },
+      heartbeat: '{name} does not take the heartbeat: {fault}',
+    },
+    steps: [{ run: 'skein alert test {name}' }],
+    title: 'alerts',
+  },
   record_malformed: {
     text: 'The registry ignores a key of the store, because its value is invalid.',
     remedy: 'Put the earlier value back, or delete the key.',

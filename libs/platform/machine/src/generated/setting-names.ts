@@ -67,6 +67,7 @@ export const settingNames = {
   ],
   "registry": [
     "SKEIN_ACTIVATION_TTL_MS",
+    "SKEIN_ALERT_KEY",
     "SKEIN_CREDENTIAL_TTL_MS",
     "SKEIN_DATA_DIR",
     "SKEIN_HISTORY_MAX_AGE_MS",
