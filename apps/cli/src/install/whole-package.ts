@@ -4,6 +4,7 @@
 import { createReadStream } from 'node:fs';
 // eslint-disable-next-line skein/one-reader -- a package is no text
 import { open } from 'node:fs/promises';
+import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { invalidField } from '../framework/invalid-field';
@@ -15,7 +16,8 @@ const damaged = (file: string): Error =>
   invalidField('package', `'${file}' is incomplete or damaged; get it again`);
 
 export async function demandWholeArchive(file: string): Promise<void> {
-  await pipeline(createReadStream(file), createGunzip().resume()).catch(() => {
+  const nowhere = new Writable({ write: (_piece, _encoding, done) => done() });
+  await pipeline(createReadStream(file), createGunzip(), nowhere).catch(() => {
     throw damaged(file);
   });
 }
