@@ -136,6 +136,12 @@ describeWherePossible(lacking, 'a rootless user', () => {
     await soon(async () => expect(await plan()).not.toContain('rootless'));
   });
 
+  it('admits a user again right after the removal', async () => {
+    const allow = 'skein rootless allow bob --network web';
+    await world.on('h2', `${allow}; skein rootless remove bob`);
+    expect(await world.on('h2', allow)).toContain('bob may use web');
+  });
+
   it("does not pass the permission on to the next account with the user's id", async () => {
     await world.on('h2', "sed -i 's/^alice:/carol:/' /etc/passwd");
     const call = `echo '{"name":"web"}' | setpriv --reuid carol /var/lib/skein-rootless/call create`;

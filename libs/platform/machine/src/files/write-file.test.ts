@@ -56,6 +56,13 @@ it('replaces a file with a link, but not a folder', () => {
   expect(fs.readdirSync(folder)).toEqual(['file', 'parent']);
 });
 
+it('gives each new folder its mode, which no umask narrows', () => {
+  // The usual umask would take the right to write from the group.
+  ensureFolder(join(folder, 'parent', 'child'), 0o775);
+  const modes = ['parent', 'parent/child'].map((name) => fs.statSync(join(folder, name)).mode);
+  expect(modes.map((mode) => mode & 0o777)).toEqual([0o775, 0o775]);
+});
+
 it('appends to a journal after its first replacement, until the changes outgrow the state', () => {
   const journal = new Journal(path, { compactAfterBytes: 2 });
   expect(journal.append('a\n')).toBe(false);
