@@ -78,9 +78,9 @@ describeWherePossible(lacking, 'the Node of the package for arm64', () => {
     // Keys that no copy has been checked against, so that none is used.
     const keys = readFileSync(join(home, 'tools/setup/node-release-keys.asc'), 'utf8');
     writeFileSync(join(folder, 'releasers.asc'), `${keys}\n`);
-    await expect(pack({ NODEJS_ORG_KEYS: join(folder, 'releasers.asc') })).rejects.toMatchObject(
-      refusal('has signed SHASUMS256.txt: Could not find signing key'),
-    );
+    const failed = pack({ NODEJS_ORG_KEYS: join(folder, 'releasers.asc') });
+    await expect(failed).rejects.toMatchObject(refusal('releasers.asc has signed SHASUMS256.txt'));
+    await expect(failed).rejects.toMatchObject(refusal('Could not find signing key'));
   });
 
   it('names a file that the mirror lacks, and how to supply it', async () => {
@@ -92,7 +92,8 @@ describeWherePossible(lacking, 'the Node of the package for arm64', () => {
 
   it("is in the package, which needs no Node of the host's", async () => {
     await pack();
-    const { stdout } = await run(`dpkg-deb --field out/*.deb Depends; dpkg-deb --extract out/*.deb root
+    const { stdout } =
+      await run(`dpkg-deb --field out/*.deb Depends; dpkg-deb --extract out/*.deb root
       cat root/usr/lib/skein/node`);
     expect(stdout).toMatch(/libatomic1\nstand-in\n$/);
     expect(stdout).not.toContain('nodejs');

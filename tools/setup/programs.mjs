@@ -144,7 +144,10 @@ const condaNode = (name, arch) => ({
   paths: [`${name}/bin/node`],
   version: nodePins[arch].join('\n'),
   sources: [
-    ["conda-forge's packages", async (temporary) => install(await unpackNode(arch, temporary), name)],
+    [
+      "conda-forge's packages",
+      async (temporary) => install(await unpackNode(arch, temporary), name),
+    ],
   ],
   remedy: 'Check your connection, and run this again.',
 });
@@ -155,7 +158,10 @@ const makersNode = (name, arch) => ({
     return nodeReleasePin();
   },
   sources: [
-    ["Node's own build", async (temporary) => install(await unpackNodeRelease(arch, temporary), name)],
+    [
+      "Node's own build",
+      async (temporary) => install(await unpackNodeRelease(arch, temporary), name),
+    ],
   ],
   remedy: nodeReleaseRemedy(arch),
 });

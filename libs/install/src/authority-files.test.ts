@@ -20,11 +20,11 @@ describe("an authority's keys", () => {
   it.each([
     ['admin-token', ['adminToken']],
     ['join-token', ['joinToken']],
-    ['account', ['account', 'hosts', 'users']],
+    ['account', ['account', 'alertKey', 'hosts', 'users']],
   ] as const)('changed by --renew %s are only %j', async (what, changed) => {
     const keys = await makeKeys({}, [], nowMs);
     const renewed = await makeKeys(keys, [what], nowMs);
-    const differs = Object.keys(keys).filter(
+    const differs = Object.keys(renewed).filter(
       (name) =>
         JSON.stringify(renewed[name as keyof typeof keys]) !==
         JSON.stringify(keys[name as keyof typeof keys]),

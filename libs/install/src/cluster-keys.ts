@@ -70,9 +70,11 @@ export async function makeKeys(
   const fresh = createAuthorityKeys();
   const kept = <Value>(what: Renewable, value: Value | undefined): Value | undefined =>
     renew.includes(what) ? undefined : value;
-  const { hosts, alertKey } = known;
+  const { hosts } = known;
+  const alertKey =
+    hosts && renew.includes('account') ? alertKeyOf({ ...known, hosts }) : known.alertKey;
   return {
-    alertKey: hosts && renew.includes('account') ? alertKeyOf({ hosts, alertKey }) : alertKey,
+    ...(alertKey === undefined ? {} : { alertKey }),
     operator: known.operator ?? fresh.operator,
     account: kept('account', known.account) ?? fresh.account,
     hosts: kept('account', known.hosts) ?? fresh.hosts,

@@ -99,7 +99,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
   it('leaves a host of another cluster alone, and adds it once it has left', async () => {
     const { said } = await laptop.skein('install h1 h4');
     expect(said).toContain('h4 is a host of another cluster');
-    await world.on('h4', `${advised('install/plan: skein leave', said)} --force --yes`);
+    await world.on('h4', `${advised('install/starting-point: skein leave', said)} --force --yes`);
     expect(await laptop.skein('install h1 h4')).toMatchObject({ code: 0 });
     expect((await laptop.skein('host list')).said).toMatch(/^h4 +up .* worker/m);
   });
@@ -113,7 +113,9 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
     await world.hosts.onAll('ip neighbor flush all');
     const { said } = await laptop.skein('install h1 h4');
     expect(said).toContain('has the name of another host');
-    await soon(() => world.on('h1', `${advised('install/plan: skein host remove', said)} --yes`));
+    await soon(() =>
+      world.on('h1', `${advised('install/refusals: skein host remove', said)} --yes`),
+    );
     expect(await laptop.skein('install h1 h4')).toMatchObject({ code: 0 });
   });
 });

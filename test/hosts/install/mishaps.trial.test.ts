@@ -3,6 +3,7 @@
 // Runs alone: three hosts boot.
 
 import { beforeAll, expect, it } from '@jest/globals';
+import { advised } from '@skein/advice';
 import { describeWherePossible, lackingProgram } from '../../support/where-possible';
 import { BootedHosts, lacking, prepareMs, soon } from '../booted-hosts';
 import { Laptop } from './laptop';
@@ -89,6 +90,29 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
       await soon(async () =>
         expect(await world.on('h3', 'skein host list')).not.toMatch(/^h1 |down/m),
       );
+    },
+    prepareMs,
+  );
+
+  it(
+    'says how to go on if no worker or no backup is left',
+    async () => {
+      await world.on('h2', 'mv /var/lib/skein-backups/copy-* /root/copy');
+      await world.hosts.destroy('h3');
+      await world.add('h1');
+      await laptop.trust('h1');
+      await laptop.shell('rm known');
+      await world.hosts.outside('ip neighbor flush all');
+      const withoutBackup = (await install('h1 h2 --restore')).said;
+      const withoutWorker = (await install('h1 --restore')).said;
+
+      await world.hosts.outside('cp "$world/h2/root/root/copy" "$world/h1/root/root"');
+      await world.on('h2', advised('install/plan: skein leave --force', withoutBackup));
+      const restore = advised('install/starting-point: skein init --restore', withoutWorker, {
+        FILE: '/root/copy',
+      });
+      await world.on('h1', `echo ${recoveryKey} | ${restore} --recovery-key-file -`);
+      expect(await world.on('h1', 'skein network list')).toMatch(/^shop /m);
     },
     prepareMs,
   );

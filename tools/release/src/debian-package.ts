@@ -1,14 +1,6 @@
 // The Debian package of one processor type.
 
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { digestOf, filesBelow, put, readJson, writeTar, type Job, type Package } from './job';
 import { setModes, type ProgramTree } from './program-tree';

@@ -2,7 +2,8 @@
 
 import { plainValue } from '@skein/basics';
 import { colors, time } from '@skein/cli-output';
-import { exitCodes, SkeinError, type AlertView } from '@skein/contracts';
+import type { AlertView } from '@skein/contracts';
+import { exitCodes, SkeinError } from '@skein/errors';
 import { readText } from '@skein/machine';
 import type { Session } from '../framework/session';
 import { urlDigestOf } from './url-digest';

@@ -43,7 +43,7 @@ export class SkeinCommand extends Command {
     for (const command of this.commands as SkeinCommand[]) command.acceptYes();
     if (this.commands.length > 0 || this.options.some(({ long }) => long === '--yes')) return;
     this.#ignoresYes = true;
-    this.addOption(new Option('-y, --yes').hideHelp());
+    this.addOption(new Option('-y, --yes', 'has no effect: this command does not ask').hideHelp());
   }
 
   examples(...lines: string[]): this {

@@ -20,7 +20,7 @@ import { installPackage, type Package } from './packages';
 import type { Plan, Restore } from './plan';
 import { connectsTo } from './probes';
 import type { ManagerPlace } from './reach';
-import type { Ssh } from '../ssh/ssh';
+import { script, type Ssh } from '../ssh/ssh';
 import { unfinishedPath, type Machine } from './survey';
 
 /** Long enough for the restarts on a slow machine. */
@@ -88,9 +88,9 @@ export class Installation {
     const { lead, joins, restore } = this.plan;
     const workers = [...joins, ...(restore?.workers ?? [])];
     if (workers.length === 0) return;
-    // A failure shows in `doctor`, and the next hourly run tries again.
+    // After a failure, the next hourly run tries again.
     const runs = [lead, ...workers].map((machine) =>
-      this.needs.sshOf(machine).run('systemctl start skein-upkeep || true'),
+      this.needs.sshOf(machine).run(script`systemctl start skein-upkeep || true`),
     );
     await this.needs.steps.out.progress('copying the backup', Promise.all(runs));
   }

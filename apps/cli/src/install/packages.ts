@@ -60,7 +60,9 @@ export async function packageSource(given: readonly Package[], machines: readonl
   const lab = lacking && !given[0] ? await loadLab('install').catch(() => undefined) : undefined;
   if (lacking !== undefined && lab === undefined) {
     const { destination, packageKind, architecture } = lacking;
-    const others = given.map((one) => `, but ${one.file} is the ${one.packageKind} for ${one.architecture}`);
+    const others = given.map(
+      (one) => `, but ${one.file} is the ${one.packageKind} for ${one.architecture}`,
+    );
     throw checkFailed(
       `${destination} needs Skein's ${packageKind} for ${architecture}${others[0] ?? ''}`,
       "Give it with --package FILE, or run ./skein install without that option in Skein's clone.",

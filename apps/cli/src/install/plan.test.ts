@@ -228,7 +228,11 @@ describe('the plan', () => {
     ['the name of another host', [member(1, 1), server(2)], { hosts: [{ id: 'h2' }] }],
     ['Too few hosts can be managers', [server(1), server(2), atHome], { managers: 3 }],
     ['only 20 MiB free', [server(1, { freeMib: 20 })], {}],
-    ['lost its managers (h1), and none of these machines has a backup', [server(1), member(2, 1)], {}],
+    [
+      'lost its managers (h1), and none of these machines has a backup',
+      [server(1), member(2, 1)],
+      {},
+    ],
     ['none of its managers is named', [server(1), member(4, 3)], {}],
     ['has the processor armhf', [server(1, { architecture: 'armhf' })], {}],
   ])('is refused with "%s"', (text, machines, more) => {

@@ -62,4 +62,3 @@ export function demandFittingCluster(
     'Name them too, since managers are upgraded first.',
   );
 }
-

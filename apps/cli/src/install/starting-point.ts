@@ -28,7 +28,8 @@ export function startingPoint(machines: readonly Machine[], isRestoreAsked = fal
   const first = manager ?? members[0];
   if (first === undefined) {
     if (!isRestoreAsked) return { kind: 'new' };
-    const hint = 'Name the workers too. If none is left, run on a machine: skein init --restore FILE';
+    const hint =
+      'Name the workers too. If none is left, run on a machine: skein init --restore FILE';
     throw checkFailed('None of these machines is a worker of the lost cluster', hint);
   }
   const foreign = members.find(({ host }) => host!.clusterId !== first.host!.clusterId);

@@ -10,7 +10,11 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const member = (name: string, content: string): string =>
   `${name.padEnd(48)}${String(content.length).padEnd(10)}\`\n${content}${content.length % 2 ? '\n' : ''}`;
-const members = [member('debian-binary', '2.0\n'), member('control.tar', 'odd'), member('data.tar', 'data')];
+const members = [
+  member('debian-binary', '2.0\n'),
+  member('control.tar', 'odd'),
+  member('data.tar', 'data'),
+];
 
 it.each([
   ['a Debian package', demandWholeDebianPackage, Buffer.from(`!<arch>\n${members.join('')}`)],

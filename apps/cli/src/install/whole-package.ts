@@ -2,7 +2,6 @@
 
 // eslint-disable-next-line skein/one-reader -- a package is no text
 import { createReadStream } from 'node:fs';
-// eslint-disable-next-line skein/one-reader -- a package is no text
 import { open } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';

@@ -40,7 +40,9 @@ export async function openPodman({ user, uid }: Admission, networks: readonly st
     outputOf('runuser', '-u', user, '--', 'test', '-x', folder).then((said) => said !== undefined);
   for (const folder of [dirname(netavarkFolder), netavarkFolder]) {
     if (await mayEnter(folder)) continue;
-    throw refusal(`${user} cannot reach Skein's plugin in ${folder}. Allow it: chmod o+x ${folder}`);
+    throw refusal(
+      `${user} cannot reach Skein's plugin in ${folder}. Allow it: chmod o+x ${folder}`,
+    );
   }
   await systemctl('enable', '--now', socketUnitOf(uid));
   const session = `user@${uid}.service`;

@@ -73,7 +73,7 @@ export async function checkPaths(steps: Steps, check: PathCheck): Promise<string
   const open = isAlone && !isManager ? [] : portsToOpen(setup.host, isManager);
   const others = managers.map((manager) => manager.address);
   if (check.checksFirewall)
-  await checkFirewall(steps, { address, peers: others, ports: open, vxlanPort: ports.vxlan });
+    await checkFirewall(steps, { address, peers: others, ports: open, vxlanPort: ports.vxlan });
   // Behind NAT, the agents find out later who is in the same network.
   const inClear = publicAddress === undefined ? peers : [];
   const ofManagers = (port: number) => managers.map((own) => ({ ...own, name: own.id, port }));

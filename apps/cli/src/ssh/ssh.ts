@@ -177,7 +177,7 @@ export class Ssh {
     const code = await Promise.race([connected, exitCodeOf(shared)]);
     if (code === undefined) return;
     // A forced command, as for root in a cloud, prints its reason in place of the script's output.
-    const reason = `${readText(log)}${said}`.trim() || `ssh has ended with code ${code}`;
+    const reason = `${readText(log)}${said}`.trim() || `exit code ${code}`;
     throw this.failure(sshFailed, reason);
   }
 

@@ -1,18 +1,24 @@
 // The networks of a token that does not have the whole cluster, for one request.
 
 import { getNetworkContract, SkeinError, type NetworkView } from '@skein/contracts';
-import type { RouteContext } from '../routes/route';
+import type { Caller } from './tokens';
+
+type AskNetwork = (
+  contract: typeof getNetworkContract,
+  request: { network: string },
+) => Promise<NetworkView>;
 
 export class NetworkScope {
   /** Undefined for a token that has the whole cluster. */
-  static of({ caller: { networks, ports = [] }, ask }: RouteContext): NetworkScope | undefined {
+  static of({ caller, ask }: { caller: Caller; ask: AskNetwork }): NetworkScope | undefined {
+    const { networks, ports = [] } = caller;
     return networks && new NetworkScope(networks, ports, ask);
   }
 
   private constructor(
     readonly names: readonly string[],
     readonly ports: readonly number[],
-    private readonly ask: RouteContext['ask'],
+    private readonly ask: AskNetwork,
   ) {}
 
   /** Returns those that exist now. */

@@ -77,7 +77,7 @@ it('mutes a host with what follows for it, but no dead port and no unconfirmed r
   const manager = raise('manager_down', ofHost({ id: 'h1' }), {});
   const mutes = [down('h1'), restored].map(({ code, subject }) => ({ code, subject }));
   during(60, [down('h1'), manager, cutOff, down('h2'), restored], mutes);
-  expect(tracker.announced().map(({ subject }) => subject)).toEqual(['h2', 'shop', 'cluster']);
+  expect(tracker.announced().map(({ subject }) => subject)).toEqual(['shop', 'h2', 'cluster']);
   const muted = tracker.lasting().filter(({ isMuted }) => isMuted);
   expect(namesOf(muted)).toEqual(['host_down', 'manager_down']);
 });
