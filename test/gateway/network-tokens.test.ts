@@ -31,7 +31,7 @@ const pathOf = (path: string, network: string): string =>
 beforeAll(async () => {
   stack = await Stack.start();
   for (const name of ['shop', 'payroll']) {
-    otherId = (await stack.call('POST', '/v1/networks', { name })).body.id;
+    otherId = (await stack.call('POST', '/v1/networks', { name, flows: true })).body.id;
     await stack.call('POST', `/v1/networks/${name}/services`, { name: 'db' });
     await stack.attach(name, 'h1', `${name}-db`);
   }

@@ -249,6 +249,8 @@ describe('skein cluster backup and restore', () => {
 });
 
 describe('a command that deletes something', () => {
+  beforeAll(() => skein('network create web'));
+
   it.each([
     'network delete web',
     'detach web a',

@@ -13,7 +13,7 @@ export function cliReference({ subcommands, parameters, notes }: CommandHelp): s
   return page([
     '# Command line',
     'This page lists every command of `skein`. `--help` after a command prints the same text, and so does `man skein`. ' +
-      'Most commands also take `--no-color`. See also the [exit codes](errors.md) and the [environment variables](configuration.md#the-command-line).',
+      'All commands take `--yes`, and most take `--no-color`. See also the [exit codes](errors.md) and the [environment variables](configuration.md#the-command-line).',
     notes.replaceAll('\n', ' '),
     table(
       ['purpose', 'commands'],

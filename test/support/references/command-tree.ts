@@ -2,6 +2,7 @@
 
 import { Help, type Command } from 'commander';
 import { homeFolder, stateFolder } from '@skein/machine';
+import { ignoredYesText } from '../../../apps/cli/src/framework/skein-command';
 
 export interface Parameter {
   readonly term: string;
@@ -31,7 +32,8 @@ export function commandTree(command: Command, parents: readonly string[] = []): 
   const path = [...parents, command.name()];
   const options = help
     .visibleOptions(command)
-    .filter(({ long = '' }) => !commonOptions.includes(long));
+    .filter(({ long = '' }) => !commonOptions.includes(long))
+    .filter(({ description }) => description !== ignoredYesText);
   return {
     name: path.join(' '),
     usage: `${path.join(' ')} ${command.usage()}`,

@@ -5,7 +5,7 @@ import { withSubcommands, type CommandHelp, type Parameter } from './command-tre
 const introduction =
   'Skein connects containers on different Linux hosts. They get unique addresses and DNS names, and reach each other over VXLAN. ' +
   'Run `skein init` on the first host, and `skein join` on each other host. ' +
-  'Every command takes --help, and most take --no-color. `skein help` explains the concepts.';
+  'Every command takes --help and --yes, and most take --no-color. `skein help` explains the concepts.';
 
 /** `exitCodes` and `environment` are tables of the manual. */
 export function manPage(

@@ -12,6 +12,8 @@ type Load<Name extends string, First = Session> = () => Promise<
   Record<NoInfer<Name>, Handler<First>>
 >;
 
+export const ignoredYesText = 'has no effect, since this command does not ask';
+
 export class SkeinCommand extends Command {
   #ignoresYes = false;
 
@@ -43,7 +45,7 @@ export class SkeinCommand extends Command {
     for (const command of this.commands as SkeinCommand[]) command.acceptYes();
     if (this.commands.length > 0 || this.options.some(({ long }) => long === '--yes')) return;
     this.#ignoresYes = true;
-    this.addOption(new Option('-y, --yes', 'has no effect: this command does not ask').hideHelp());
+    this.option('-y, --yes', ignoredYesText);
   }
 
   examples(...lines: string[]): this {
