@@ -96,6 +96,7 @@ copy_host() {
 }
 
 # boot HOST SYSTEM ADDRESS [ROUTER [BRIDGE]]: SYSTEM is a folder of systems.sh. A host that has booted before keeps its disk.
+# One with the script /own-init runs that in place of systemd.
 boot() {
   local host=$world/$1
   [ -e "$host" ] || make_host "$1" "$2" "${4:-}"
@@ -146,6 +147,7 @@ boot() {
       ln -s pts/ptmx dev/ptmx
       pivot_root . old
       umount -l /old
+      [ ! -e /own-init ] || exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin sh -e /own-init
       mount --make-rshared /
       exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin container=lxc /lib/systemd/systemd
     ' sh "${world##*/}.disk/$1"
@@ -166,7 +168,7 @@ address add $3/24 dev eth0
 ${4:+route add default via $4}
 END
   touch "$host/wired"
-  until on "$1" test -S /run/systemd/private 2>/dev/null; do sleep 0.2; done
+  until on "$1" test -S /run/systemd/private -o -e /run/booted 2>/dev/null; do sleep 0.2; done
 }
 
 # on HOST COMMAND…

@@ -66,8 +66,8 @@ export async function unpackDebianPackages(names, temporary, suite, architecture
 }
 
 /** Returns all that apt would install for the packages. In another release, nothing is installed. */
-export async function dependenciesOf(names, temporary, suite) {
-  const options = await aptOptions(temporary, suite);
+export async function dependenciesOf(names, temporary, suite, architecture) {
+  const options = await aptOptions(temporary, suite, architecture);
   const simulation = ['install', '--simulate', '--no-install-recommends', ...names];
   const plan = await run('apt-get', [...options, ...simulation]);
   return [...plan.matchAll(/^Inst (\S+)/gm)].map(([, name]) => name);

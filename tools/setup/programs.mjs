@@ -9,6 +9,7 @@ import { natsPins, unpackNatsRelease, unpackPortableNats } from './nats.mjs';
 import { createCondaFolder, nodePins, unpackNode } from './node.mjs';
 import { nodeReleasePin, nodeReleaseRemedy, unpackNodeRelease } from './node-release.mjs';
 import { demandChecksum, isFile, onPath, root, run, SetupError } from './process.mjs';
+import { unpackWorkerSystem, workerSystemPin } from './worker-system.mjs';
 
 const tools = join(root, '.skein', 'tools');
 
@@ -171,7 +172,7 @@ const makersNode = (name, arch) => ({
  */
 const packagedPrograms = {};
 for (const arch of ['x64', 'arm64']) {
-  const [node, nats] = ['node-26', 'nats-portable'].map((name) =>
+  const [node, nats, system] = ['node-26', 'nats-portable', 'worker-system'].map((name) =>
     arch === process.arch ? name : `${name}-${arch}`,
   );
   packagedPrograms[node] = arch in nodePins ? condaNode(node, arch) : makersNode(node, arch);
@@ -187,6 +188,17 @@ for (const arch of ['x64', 'arm64']) {
       natsSource(nats, arch),
     ],
     remedy: 'Check your connection. If it works, raise the pins in tools/setup/nats.mjs.',
+  };
+  packagedPrograms[system] = {
+    paths: [`${system}/components.json`],
+    version: workerSystemPin(),
+    sources: [
+      [
+        "Debian's packages",
+        async (temporary) => install(await unpackWorkerSystem(arch, temporary), system),
+      ],
+    ],
+    remedy: 'The image of a worker can be built only on Debian.',
   };
   const koffi = `@koromix/koffi-linux-${arch}`;
   packagedPrograms[`koffi-${arch}`] = {

@@ -48,7 +48,7 @@ export async function release(home: string, folder: string, flags: ReleaseFlags)
 export async function buildPackage(
   home: string,
   out: string,
-  kind: 'deb' | 'archive',
+  kind: 'deb' | 'archive' | 'image',
   arch: string,
 ): Promise<string> {
   rmSync(out, { recursive: true, force: true });

@@ -25,7 +25,7 @@ type Clone = { readonly home: string; readonly run: Run };
 export const pinnedNode = (clone: Clone, arch: string): Promise<string> =>
   provided(clone, 'node-26', arch);
 
-function provided({ home, run }: Clone, name: string, arch: string): Promise<string> {
+export function provided({ home, run }: Clone, name: string, arch: string): Promise<string> {
   const wanted = arch === process.arch ? name : `${name}-${arch}`;
   return run(process.execPath, [join(home, 'tools/setup/provide.mjs'), wanted]);
 }

@@ -21,8 +21,9 @@ import {
 import { pinWarnings } from './newer-releases';
 import { makeProgramTree, pinnedNode } from './program-tree';
 import { SigningKey } from './signing-key';
+import { makeWorkerImage } from './worker-image';
 
-export const kinds = ['deb', 'archive', 'npm'] as const;
+export const kinds = ['deb', 'archive', 'image', 'npm'] as const;
 
 export interface ReleaseOptions {
   readonly home: string;
@@ -122,6 +123,7 @@ async function makePackages(
     const program = await makeProgramTree(job, architecture);
     if (kinds.includes('deb')) packages.push(await makeDebianPackage(job, program));
     if (kinds.includes('archive')) packages.push(await makeArchive(job, program));
+    if (kinds.includes('image')) packages.push(await makeWorkerImage(job, program));
   }
   if (kinds.includes('npm')) packages.push(await makeNpmPackage(job));
   return packages;

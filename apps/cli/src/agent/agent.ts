@@ -14,7 +14,13 @@ import {
 import { dirname, join, relative, resolve } from 'node:path';
 import { idSchema, joinTokenPattern } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { homeFolder, readCertificates, readOwnFile, readSettings } from '@skein/machine';
+import {
+  homeFolder,
+  isWorkerContainer,
+  readCertificates,
+  readOwnFile,
+  readSettings,
+} from '@skein/machine';
 import { readCredentialsText } from '@skein/messaging';
 import { plainValue } from '@skein/basics';
 import { parseAddress } from '@skein/ip';
@@ -267,7 +273,9 @@ function leftBehind(root: string, removed: readonly string[]) {
 /** Removes what the agent has created on this machine. Returns what running containers still need. */
 export function cleanUp(): { path: string; reason: string }[] {
   const script = join(homeFolder(), 'deploy/skein-cleanup');
-  const printed = execFileSync('sh', [script, 'start'], { encoding: 'utf8' });
+  const printed = isWorkerContainer()
+    ? execFileSync('systemctl', ['start', 'skein-cleanup'], { encoding: 'utf8' })
+    : execFileSync('sh', [script, 'start'], { encoding: 'utf8' });
   return [...printed.matchAll(/^(.+?): (.+)$/gm)].map(([, path = '', reason = '']) => ({
     path,
     reason,

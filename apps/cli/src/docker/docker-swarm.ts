@@ -1,23 +1,17 @@
 // skein docker enable-swarm and disable-swarm: install and remove the plugin through which services of Docker Swarm use the agent. Engines
 // in Swarm mode accept no plugin that is only a socket for the networks of services. They need one that the engine starts itself.
 
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { swarmDriver, swarmNetwork, swarmPlugin } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
-import { copyProgram, replaceFile } from '@skein/machine';
 import * as z from 'zod';
 import type { Output } from '@skein/cli-output';
 import { askEngine, refusalOf } from '../client/engine';
+import { createPlugin, demandOfEngine, findPlugin, socketFolder } from './managed-plugin';
 
 export interface SwarmOptions {
   readonly dockerSocket: string;
 }
 
-/** The engine calls a managed plugin at a socket in this folder, which is a folder of its own in the engine's folder for plugins. */
-const socketFolder = '/run/docker/plugins';
 /**
  * The plugin's socket is a link to the agent's, so the engine's calls go to the agent directly. The process only keeps the plugin
  * alive.
@@ -35,20 +29,20 @@ const pluginConfig = {
 };
 
 const infoSchema = z.object({ Swarm: z.object({ LocalNodeState: z.string() }) });
-const pluginSchema = z.object({ Enabled: z.boolean() });
 const networksSchema = z.array(z.object({ Name: z.string(), Driver: z.string() }));
 
 /** Returns whether it was enabled before. */
 export async function ensureSwarmPlugin(dockerSocket: string): Promise<boolean> {
-  const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
-  if (found.status === 404) await createPlugin(dockerSocket);
-  const wasEnabled = found.status !== 404 && pluginSchema.parse(found.body).Enabled;
+  const found = await findPlugin(dockerSocket, swarmPlugin);
+  const content = { config: pluginConfig, programs: ['sh', 'ln', 'sleep'] };
+  if (found === undefined) await createPlugin(dockerSocket, swarmPlugin, content);
+  const wasEnabled = found?.Enabled === true;
   if (!wasEnabled) await enablePlugin(dockerSocket);
   return wasEnabled;
 }
 
 export async function enableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
-  const { Swarm } = infoSchema.parse((await ask(dockerSocket, 'GET', '/info')).body);
+  const { Swarm } = infoSchema.parse((await demandOfEngine(dockerSocket, 'GET', '/info')).body);
   const wasEnabled = await ensureSwarmPlugin(dockerSocket);
   const inSwarm = Swarm.LocalNodeState === 'active';
   const result = { plugin: swarmPlugin, changed: !wasEnabled, swarm: Swarm.LocalNodeState };
@@ -60,42 +54,17 @@ export async function enableSwarm(out: Output, { dockerSocket }: SwarmOptions): 
 }
 
 export async function disableSwarm(out: Output, { dockerSocket }: SwarmOptions): Promise<void> {
-  const found = await ask(dockerSocket, 'GET', `/plugins/${swarmPlugin}/json`, 404);
-  if (found.status !== 404) {
-    if (pluginSchema.parse(found.body).Enabled) await disablePlugin(dockerSocket);
-    await ask(dockerSocket, 'DELETE', `/plugins/${swarmPlugin}`);
+  const found = await findPlugin(dockerSocket, swarmPlugin);
+  if (found !== undefined) {
+    if (found.Enabled) await disablePlugin(dockerSocket);
+    await demandOfEngine(dockerSocket, 'DELETE', `/plugins/${swarmPlugin}`);
   }
   const kept = await removeNetworks(dockerSocket);
-  const result = { plugin: swarmPlugin, changed: found.status !== 404, kept };
+  const result = { plugin: swarmPlugin, changed: found !== undefined, kept };
   out.show(result, () => [
     `plugin ${swarmPlugin} ${result.changed ? 'removed' : 'is not installed'}`,
     ...kept.map(({ network, reason }) => `kept network ${network}: ${reason}`),
   ]);
-}
-
-/** Throws if the engine refuses the request, unless its HTTP status is `also`. */
-async function ask(socket: string, method: string, path: string, also?: number) {
-  const answer = await askEngine(socket, method, path);
-  if (answer.status < 300 || answer.status === also) return answer;
-  const message = `The Docker engine refused ${method} ${path}: ${refusalOf(answer)}`;
-  throw new SkeinError('unavailable', message);
-}
-
-async function createPlugin(socket: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'skein-plugin-'));
-  try {
-    const root = join(folder, 'rootfs');
-    mkdirSync(join(root, socketFolder), { recursive: true });
-    for (const program of ['sh', 'ln', 'sleep']) copyProgram(root, `/bin/${program}`);
-    replaceFile(join(folder, 'config.json'), JSON.stringify(pluginConfig), { isVolatile: true });
-    const tar = spawn('tar', ['-C', folder, '-c', '.'], { stdio: ['ignore', 'pipe', 'ignore'] });
-    const path = `/plugins/create?name=${swarmPlugin}`;
-    const answer = await askEngine(socket, 'POST', path, { archive: tar.stdout });
-    if (answer.status < 300) return;
-    throw new SkeinError('unavailable', `Failed to create the plugin: ${refusalOf(answer)}`);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
 }
 
 async function enablePlugin(socket: string): Promise<void> {
@@ -126,11 +95,11 @@ async function disablePlugin(socket: string): Promise<void> {
  * agent creates them again.
  */
 async function removeNetworks(socket: string): Promise<{ network: string; reason: string }[]> {
-  const networks = networksSchema.parse((await ask(socket, 'GET', '/networks')).body);
+  const networks = networksSchema.parse((await demandOfEngine(socket, 'GET', '/networks')).body);
   const kept: { network: string; reason: string }[] = [];
   for (const { Name: network, Driver } of networks) {
     if (Driver !== swarmDriver) continue;
-    await ask(socket, 'DELETE', `/networks/${network}`, 404).catch((thrown: unknown) =>
+    await demandOfEngine(socket, 'DELETE', `/networks/${network}`, 404).catch((thrown: unknown) =>
       kept.push({ network, reason: SkeinError.from(thrown).message }),
     );
   }

@@ -6,10 +6,12 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryOr } from '@skein/basics';
 import { podmanSetupName, swarmDriver } from '@skein/contracts';
-import { readOwnFile } from '@skein/machine';
+import { isWorkerContainer, readOwnFile } from '@skein/machine';
 import * as z from 'zod';
 import { askEngine, isSnap } from '../client/engine';
 import { dockerSocket, pluginSocket, stateDir } from '@skein/install';
+import { findPlugin } from '../docker/managed-plugin';
+import { bootPlugin } from '../worker/boot-plugin';
 import { checkComposeFiles } from './compose-checks';
 import { failed, passed, type Finding } from './finding';
 import { checkNames, installedResolver } from './name-checks';
@@ -93,6 +95,8 @@ async function docker({ docker: socket, plugin }: EnginePlaces): Promise<Finding
       : { check, state: 'ok', detail: `the plugin answers Docker ${version}` };
   const findings = [own];
   if (isSnap(DockerRootDir)) findings.push(failed(check, 'runtime_not_connected.snap', {}));
+  if (isWorkerContainer() && (await findPlugin(socket, bootPlugin))?.Enabled !== true)
+    findings.push(failed(check, 'runtime_not_connected.atBoot', { plugin: bootPlugin }));
   const networks = await answerOf(socket, 'GET', '/networks');
   findings.push(...checkComposeFiles(networks, await answerOf(socket, 'GET', '/containers/json')));
   if (Swarm?.LocalNodeState !== 'active') return findings;

@@ -34,7 +34,7 @@ export async function newestBackup(
 ): Promise<FoundBackup | undefined> {
   const found: FoundBackup[] = [];
   for (const [machine, ssh] of connections) {
-    const lines = (await ssh.run(listing)).split('\n');
+    const lines = (await ssh.run(script`beside_skein sh -c ${listing}`)).split('\n');
     for (let at = 0; at < lines.length; at += 2) {
       const label = labelIn(lines[at + 1] ?? '');
       if (label?.clusterName !== clusterId) continue;
@@ -60,7 +60,7 @@ export async function bringBackup(path: string, from: Ssh | undefined, to: Ssh):
   const save = script`umask 077; mkdir -p ${backupFolder}; cat >${broughtBackupPath}.partial
     mv ${broughtBackupPath}.partial ${broughtBackupPath}`;
   if (from === undefined) return void (await to.run(save, createReadStream(path)));
-  const reading = from.start(script`cat ${path}`);
+  const reading = from.start(script`beside_skein cat ${path}`);
   reading.input.end();
   const saved = to.run(save, Readable.from(reading.output));
   const [code, errors] = await Promise.all([reading.exitCode, text(reading.errors), saved]);

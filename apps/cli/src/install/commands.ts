@@ -13,7 +13,7 @@ export function registerInstallCommands(program: SkeinCommand): void {
     )
     .option(
       '--package <file>',
-      'a .deb or an archive; default: built from the clone; repeatable',
+      'a .deb, an archive or an image; default: built from the clone; repeatable',
       repeat,
     )
     .choiceOption('--managers <n>', 'default: 3 if three hosts are reached by all others', [

@@ -90,7 +90,7 @@ export class Installation {
     if (workers.length === 0) return;
     // After a failure, the next hourly run tries again.
     const runs = [lead, ...workers].map((machine) =>
-      this.needs.sshOf(machine).run(script`systemctl start skein-upkeep || true`),
+      this.needs.sshOf(machine).run(script`beside_skein systemctl start skein-upkeep || true`),
     );
     await this.needs.steps.out.progress('copying the backup', Promise.all(runs));
   }

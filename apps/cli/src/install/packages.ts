@@ -11,6 +11,7 @@ import { loadLab } from '../lab/load-lab';
 import { checkFailed } from '../machine/machine-checks';
 import type { Ssh } from '../ssh/ssh';
 import type { Machine } from './survey';
+import { installImage } from './worker-container';
 import { demandWholeArchive, demandWholeDebianPackage } from './whole-package';
 
 export interface Package extends Pick<Machine, 'architecture' | 'packageKind'> {
@@ -25,10 +26,11 @@ const lockLimitSeconds = 300;
 
 /** `debianHost` reads a Debian package, since this machine may have no dpkg. */
 export async function describePackage(file: string, debianHost: Ssh | undefined): Promise<Package> {
-  const archive = /skein-([^/]+)-linux-(amd64|arm64)\.tar\.gz$/.exec(file);
+  const archive = /skein-([^/]+)-linux-(amd64|arm64)(\.image)?\.tar\.gz$/.exec(file);
   if (archive) {
     await demandWholeArchive(file);
-    return { file, packageKind: 'archive', version: archive[1]!, architecture: archive[2]! };
+    const packageKind = archive[3] ? 'image' : 'archive';
+    return { file, packageKind, version: archive[1]!, architecture: archive[2]! };
   }
   const fields = await debianHost?.run(
     `file=$(mktemp); trap 'rm $file' EXIT; cat >$file
@@ -40,7 +42,8 @@ export async function describePackage(file: string, debianHost: Ssh | undefined)
     await demandWholeDebianPackage(file);
     return { file, packageKind: 'deb', version: version.replace('~', '-'), architecture };
   }
-  const expected = "Skein's .deb for hosts with apt, or skein-VERSION-linux-ARCH.tar.gz for others";
+  const expected =
+    "Skein's .deb for hosts with apt, or its archive or its image under its own name";
   throw invalidField('package', `'${file}' fits none of these hosts; expected ${expected}`);
 }
 
@@ -121,6 +124,7 @@ const fromArchive = `mkdir -p /opt /usr/local/bin; rm -rf /opt/skein.new; mkdir 
 /** Once the whole file has arrived, the installation runs to its end even without the connection. */
 export async function installPackage(ssh: Ssh, machine: Machine, given: Package): Promise<void> {
   const { file, packageKind, version } = given;
+  if (packageKind === 'image') return installImage(ssh, file, version);
   const hash = createHash('sha256');
   await pipeline(createReadStream(file), hash);
   const installed = await ssh.run(

@@ -152,6 +152,7 @@ export function planLines(plan: Plan, version: string): string[] {
   const { lead, installs, restore, upgrades, init, joins, promotions, behindNat } = plan;
   const { newAddresses, behindFirewall } = plan;
   const withApt = [...installs, ...upgrades].filter(({ packageKind }) => packageKind === 'deb');
+  const inContainer = installs.filter(({ packageKind }) => packageKind === 'image');
   const interrupted = withApt.filter(({ isDpkgInterrupted }) => isDpkgInterrupted);
   const held = withApt.filter(({ isHeld }) => isHeld);
   const setUp = new Set([...((init ?? restore) ? [lead] : []), ...joins, ...promotions]);
@@ -160,6 +161,8 @@ export function planLines(plan: Plan, version: string): string[] {
     interrupted[0] && `Let dpkg finish its interrupted work on ${namesOf(interrupted)}`,
     held[0] && `Replace the held package on ${namesOf(held)}, and hold it again`,
     installs[0] && `Install Skein ${version} on ${namesOf(installs)}`,
+    inContainer[0] &&
+      `Run Skein in a privileged container on ${namesOf(inContainer)}, with the Docker plugin skein-boot`,
     ...(restore ? restoreLines(lead, restore) : []),
     upgrades[0] && `Back the cluster up on ${lead.name}`,
     upgrades[0] && `Upgrade to ${version}, one host after the other: ${namesOf(upgrades)}`,

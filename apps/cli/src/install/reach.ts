@@ -12,6 +12,8 @@ export interface ManagerPlace {
   readonly dnsName?: string | undefined;
 }
 
+const takesManager = ({ packageKind }: Machine): boolean => packageKind !== 'image';
+
 export class Reach {
   constructor(
     private readonly machines: readonly Machine[],
@@ -38,7 +40,7 @@ export class Reach {
    * A machine with a public address of IPv6 may be at home, so there only its own answer counts.
    */
   mayBeManager(machine: Machine, address: string | undefined): boolean {
-    if (address === undefined) return false;
+    if (address === undefined || !takesManager(machine)) return false;
     return this.machines.every((from) =>
       address.includes(':')
         ? this.isCertain(from, machine, address)
@@ -61,8 +63,15 @@ export class Reach {
   }
 
   /** Prefers a machine that all others reach at an address of its own to one behind 1:1 NAT. */
-  firstManager(candidates: readonly Machine[]): Lead {
+  firstManager(given: readonly Machine[]): Lead {
     const { machines } = this;
+    const candidates = given.filter(takesManager);
+    if (candidates.length === 0) {
+      throw checkFailed(
+        `Skein can run only in a container on ${given.map(({ name }) => name).join(', ')}`,
+        'A container can be only a worker. Add a host with systemd for the manager.',
+      );
+    }
     const direct = candidates.flatMap((lead) =>
       lead.addresses.map(({ address }) => ({ lead, place: { address } as ManagerPlace })),
     );

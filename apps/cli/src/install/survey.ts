@@ -22,7 +22,8 @@ export interface Machine {
   readonly name: string;
   /** In Debian's words. */
   readonly architecture: string;
-  readonly packageKind: 'deb' | 'archive';
+  /** `image`: Skein runs there in a container, and only as a worker. */
+  readonly packageKind: 'deb' | 'archive' | 'image';
   /** Of Skein. Undefined if it is not installed, or only in part. */
   readonly version?: string | undefined;
   /** apt must not upgrade Skein there by itself. */
@@ -51,17 +52,21 @@ const factsScript = `set +e; exec 2>/dev/null
   has() { command -v $1 >/dev/null; }
   echo name $(uname -n)
   echo architecture $(dpkg --print-architecture || uname -m)
-  echo free $(df -Pk /var/tmp /usr /opt | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)
+  has docker && [ -z "$(sh -c 'command -v skein')" ] &&
+    echo container $(docker container inspect -f '{{.State.Status}} {{.Config.Entrypoint}}' skein)
+  [ -d /run/systemd/system ] && { [ -w /usr/local ] || [ ! -e /usr/local ]; } && echo installable
+  places='/var/tmp /usr /opt'
+  [ -w /usr ] && [ -d /run/systemd/system ] || places=$(docker info -f '{{.DockerRootDir}}' || echo /var/tmp)
+  echo free $(df -Pk $places | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)
   dropbears=$(for key in /etc/dropbear/*_host_key; do dropbearkey -y -f $key; done)
   echo keys $(echo "$dropbears" | cat - /etc/ssh/ssh_host_*_key.pub | cut -d ' ' -f 2)
   echo addresses $(ip -o address show scope global | awk '!/temporary|deprecated/ { print $2 "/" $4 }')
   [ -n "$https_proxy$HTTPS_PROXY" ] && echo proxy
-  [ -d /run/systemd/system ] && echo systemd
   has apt-get && [ ! -e /opt/skein ] && echo apt
   echo package $(dpkg-query --show --showformat '\${db:Status-Want} \${db:Status-Status}' skein)
   [ -n "$(ls /var/lib/dpkg/updates)" ] && echo interrupted
   echo version $(skein --version)
-  [ -e /etc/skein/host.json ] && echo host "$(tr -d '\\n' </etc/skein/host.json)"
+  host=$(beside_skein cat /etc/skein/host.json) && echo host "$(echo "$host" | tr -d '\\n')"
   echo status "$(skein status --json | tr -d '\\n')"
   [ -e ${unfinishedPath} ] && echo unfinished
   { has dockerd || has podman || has containerd; } && echo runtime
@@ -77,8 +82,7 @@ export async function survey(ssh: Ssh): Promise<Machine> {
   const lines = (await ssh.run(factsScript)).split('\n');
   const facts = new Map(lines.map((line) => [line.split(' ')[0], line.split(' ').slice(1)]));
   const word = (name: string): string | undefined => facts.get(name)?.[0];
-  if (!facts.has('systemd'))
-    throw checkFailed(`${destination} does not run systemd`, 'Skein needs Linux with systemd.');
+  const packageKind = packageKindOf(destination, facts);
   const json = (name: string): unknown =>
     tryOr(() => JSON.parse(facts.get(name)?.join(' ') ?? ''), undefined);
   const host = facts.has('host') ? hostDescriptionSchema.parse(json('host')) : undefined;
@@ -94,7 +98,7 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     destination,
     name: host?.hostId ?? hostIdOf(undefined, word('name')),
     architecture: architectures[architecture] ?? architecture,
-    packageKind: facts.has('apt') ? 'deb' : 'archive',
+    packageKind,
     version: partialStates.includes(state) ? undefined : word('version'),
     isHeld: selection === 'hold',
     isDpkgInterrupted: facts.has('interrupted'),
@@ -111,6 +115,21 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     sshPort: login.port,
     sshKeys: facts.get('keys') ?? [],
   };
+}
+
+function packageKindOf(destination: string, facts: ReadonlyMap<unknown, readonly string[]>) {
+  const [state, ...entrypoint] = facts.get('container') ?? [];
+  const isWorker = entrypoint.join(' ') === '[skein worker]';
+  if (isWorker && state !== 'running') {
+    const hint = "Start it. If it fails, 'docker logs skein' has the cause.";
+    throw checkFailed(`Skein's container on ${destination} is ${state}`, hint);
+  }
+  if (!isWorker && facts.has('installable')) return facts.has('apt') ? 'deb' : 'archive';
+  if (facts.has('container')) return 'image';
+  throw checkFailed(
+    `${destination} has no Docker, and lacks systemd or a writable /usr/local`,
+    'A host needs both of those, or Docker for a worker in a container.',
+  );
 }
 
 /** Returns the best first. More hosts reach a public address of IPv4 than one of IPv6. */

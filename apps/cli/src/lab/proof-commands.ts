@@ -17,7 +17,7 @@ export function registerProofCommands(program: SkeinCommand): void {
       'where the folder will be served; without it, there is no install.sh',
     )
     .option('--arch <types>', 'only some of amd64,arm64', commaList)
-    .option('--only <kinds>', 'only some of deb,archive,npm', commaList)
+    .option('--only <kinds>', 'only some of deb,archive,image,npm', commaList)
     .option('--quick', 'for tests: use the existing build, and compress less')
     .outputOptions()
     .examples(

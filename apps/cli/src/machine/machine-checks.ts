@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { installModules } from '@skein/dataplane';
 import { SkeinError } from '@skein/errors';
+import { isWorkerContainer } from '@skein/machine';
 import { hostRoutes } from '@skein/netlink';
 import { programCost } from '@skein/problems';
 import { hasProgram, outputOf } from './programs';
@@ -18,9 +19,12 @@ export function demandRootAndSystemd(): void {
     const hint = 'Run it again with sudo.';
     throw new SkeinError('forbidden', 'This command must be run as root', { hint });
   }
-  if (existsSync('/run/systemd/system')) return;
+  if (existsSync('/run/systemd/system') || isWorkerContainer()) return;
   const message = 'This machine does not run systemd';
-  throw checkFailed(message, "To try Skein here, use 'skein demo' or 'skein up'.");
+  throw checkFailed(
+    message,
+    "A worker can run in a container instead. To try Skein here, use 'skein demo' or 'skein up'.",
+  );
 }
 
 /** A command that tests each feature. Each command runs in a temporary network namespace. */

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { compareVersions, tryOr } from '@skein/basics';
 import { SkeinError } from '@skein/errors';
 import { findProgram } from '@skein/local-cluster';
-import { homeFolder } from '@skein/machine';
+import { homeFolder, isWorkerContainer } from '@skein/machine';
 import { checkFailed } from './machine-checks';
 import { outputOf } from './programs';
 import type { Steps } from '../output/steps';
@@ -34,6 +34,8 @@ const natsServer = (): string =>
   findProgram('nats-server', homeFolder(), process.env['PATH'] ?? '');
 
 export function demandManagerPrograms(): void {
+  if (isWorkerContainer())
+    throw checkFailed('Skein runs in a container here', 'A manager needs a host with systemd.');
   for (const path of [process.execPath, join(homeFolder(), 'dist/registry.js'), natsServer()]) {
     const obstacle = obstacleTo(path);
     if (obstacle === undefined) continue;
@@ -46,6 +48,7 @@ export function demandManagerPrograms(): void {
 
 /** Throws on a manager. A worker gets a warning, since it may be promoted later. */
 export function checkManagerPrograms(steps: Steps, isManager: boolean): void {
+  if (isWorkerContainer() && !isManager) return;
   try {
     demandManagerPrograms();
   } catch (thrown) {

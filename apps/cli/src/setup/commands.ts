@@ -94,6 +94,14 @@ export function registerSetupCommands(program: SkeinCommand): void {
     .examples('skein leave')
     .runsLocally(() => import('./leave'), 'leave');
   program
+    .command('worker', { hidden: true })
+    .description('run a worker in its container; the image starts it')
+    .argument('[options...]', 'for the join with the token in SKEIN_JOIN')
+    .option('--check', 'only check the host')
+    .allowUnknownOption()
+    .examples('skein worker --check')
+    .runsLocally(() => import('../worker/worker'), 'worker');
+  program
     .command('upkeep', { hidden: true })
     .description('make this host match its role and renew its certificate; systemd runs it')
     .examples('skein upkeep')

@@ -7,7 +7,7 @@ import { Readable, type Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Mutex, shellCommand, tryOr } from '@skein/basics';
 import { SkeinError, type ErrorBody } from '@skein/errors';
-import { readText, replaceFile, stderr } from '@skein/machine';
+import { readText, replaceFile, stderr, supervisorSocket } from '@skein/machine';
 import { invalidField } from '../framework/invalid-field';
 import { canAsk } from '../framework/session';
 
@@ -16,9 +16,17 @@ const settings = ['ConnectTimeout=15', 'ServerAliveInterval=15', 'Compression=ye
 const overrides = ['RemoteCommand=none', 'ClearAllForwardings=yes'];
 /** A login shell may greet before this line. */
 const firstLine = 'skein-output';
-/** Without root's contexts, `skein` uses the cluster of its own machine. */
+/**
+ * Without root's contexts, `skein` uses the cluster of its own machine. `beside_skein` runs a
+ * program where Skein's files are, which is its container on a host without a package.
+ */
 const environment = `set -e; cd /
-  export PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin LC_ALL=C XDG_CONFIG_HOME=/nonexistent`;
+  export PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin LC_ALL=C XDG_CONFIG_HOME=/nonexistent
+  beside_skein() { "$@"; }
+  if [ -S ${supervisorSocket} ] && ! command -v skein >/dev/null; then
+    beside_skein() { docker exec -i -e HTTPS_PROXY -e https_proxy skein "$@"; }
+    skein() { beside_skein skein "$@"; }
+  fi`;
 /** `BatchMode` would also hide a security key's request for a touch. */
 const withoutQuestions = ['NumberOfPasswordPrompts=0', 'StrictHostKeyChecking=yes'];
 const sshFailed = 255;

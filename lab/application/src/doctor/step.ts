@@ -127,6 +127,8 @@ async function visit(operator: Operator, state: BrokenState, { saw }: Findings):
       [name, name.replace(/^h/, '192.0.2.')].some((each) => first.includes(each));
     const crosses = stdout.split('✘').length - 1;
     demand(names.every(isNamed) && crosses === (isWarning ? 0 : 1), `doctor prints: ${stdout}`);
+    // A warning of the state before may stand first for some seconds.
+    demand(stdout.split('\n')[1]?.startsWith('  → ') === true, `doctor prints: ${stdout}`);
     return stdout;
   });
   const seconds = doctor.slowestSeconds;

@@ -33,3 +33,4 @@ export { BridgedSandbox, forgetNeighbors, hostAddresses, type Exit } from './bri
 export { UserSandboxes } from './user-sandboxes';
 export { wireguardSupport } from './wireguard/support';
 export { setGsoMaxBytes, underlayLinkOf, type UnderlayLink } from './underlay-link';
+export { HostMounts } from './host-mounts';

@@ -10,6 +10,9 @@ export interface Libc {
   unshare(kind: number): number;
   mount(source: string, target: string, type: string, flags: number, data: null): number;
   umount2(target: string, flags: number): number;
+  /** These two need glibc 2.36, so they are looked up when they are called. */
+  openTree(folder: number, path: string, flags: number): number;
+  moveMount(from: number, fromPath: string, to: number, toPath: string, flags: number): number;
   /** For sockets in a worker thread, where Node warns about closing a descriptor that it has not opened. */
   close(descriptor: number): number;
   /** Closes in the background. A socket of netfilter waits for the kernel when it is closed. */
@@ -76,6 +79,9 @@ export function loadLibc(): Promise<Libc> {
         'int mount(const char *, const char *, const char *, unsigned long, void *)',
       ),
       umount2: libc.func('int umount2(const char *, int)'),
+      openTree: (...args) => libc.func('int open_tree(int, const char *, uint32_t)')(...args),
+      moveMount: (...args) =>
+        libc.func('int move_mount(int, const char *, int, const char *, uint32_t)')(...args),
       close,
       closeLater: (descriptor) => close.async(descriptor, () => undefined),
       socket: libc.func('int socket(int, int, int)'),
@@ -127,7 +133,7 @@ function andReturn<T>(libc: Libc, enter: () => void, work: () => T): T {
   });
 }
 
-function withFile<T>(path: string, work: (file: number) => T): T {
+export function withFile<T>(path: string, work: (file: number) => T): T {
   const file = openSync(path, 'r');
   try {
     return work(file);

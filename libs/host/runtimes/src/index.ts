@@ -23,6 +23,7 @@ export type { CallHandler, DockerPorts } from './docker/docker-ports';
 export { callTimeoutMs, type EngineConnection, type EngineRequest } from './docker/engine-api';
 export { PluginState, PluginStateJournal, readPluginState } from './docker/plugin-core';
 export type { Method, NetworkObject } from './docker/plugin-core';
+export { fixedReplies, replyWithoutAgent } from './docker/plugin-core/fixed-replies';
 export { swarmGossipPort, SwarmWatch } from './docker/swarm-watch';
 export { systemDockerPlugin } from './docker/system-plugin';
 export { noteFile } from './note-file';

@@ -4,6 +4,7 @@
 import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { tryOr } from '@skein/basics';
 import { readOwnFile } from './files/own-file';
+import { isWorkerContainer } from './installation';
 import { hasSystemd, unitState, type UnitState } from './unit-state';
 
 /** A descriptor of a process: its link in /proc, and the socket that the link names. */
@@ -13,6 +14,7 @@ interface Descriptor {
 }
 
 const usualSocket = '/run/docker.sock';
+const pidFile = '/run/docker.pid';
 /** A line of /proc/net/unix for a listening socket, with its inode and its path. */
 const listenerLine = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (?:\/var(?=\/run\/))?(.+)$/gm;
 
@@ -37,12 +39,23 @@ export async function refuseActivation(socketPath: string): Promise<void> {
   // This spares a container's start the time that `systemctl` takes.
   if (known !== undefined && targetOf(known.link) === known.socket) return;
   if (!isActivationSocket(socketPath)) return;
+  // The container cannot ask the host's systemd.
+  if (isWorkerContainer()) {
+    if (stoppingEngine() !== undefined || !existsSync(pidFile)) throw new EngineNotRunning(false);
+    return;
+  }
   const state = await (asking ??= unitState('docker.service').finally(() => (asking = undefined)));
   // The socket belongs to another program, such as Podman.
   if (state.LoadState === 'not-found') return;
   if (!acceptsConnections(state)) throw new EngineNotRunning(state.SubState.startsWith('start'));
   const found = listenerOf(state.MainPID, socketPath);
   if (typeof found === 'object') listeners.set(socketPath, found);
+}
+
+/** Returns the process id of Docker if it has closed its socket, as it does before it stops containers. */
+export function stoppingEngine(): string | undefined {
+  const pid = tryOr(() => readOwnFile(pidFile).trim(), undefined);
+  return pid !== undefined && listenerOf(pid, usualSocket) === 'none' ? pid : undefined;
 }
 
 /** In the state `stop`, the engine waits for `skein agent withdraw`, and has had no signal yet. */
@@ -65,6 +78,7 @@ function listenerOf(pid: string, socketPath: string): Descriptor | 'none' | 'hid
   try {
     // This throws if the links cannot be read, which `targetOf` would hide.
     readlinkSync(`/proc/${pid}/exe`);
+    if (!existsSync(socketPath)) return 'none';
     const path = realpathSync(socketPath);
     const sockets = [...readOwnFile(`/proc/${pid}/net/unix`).matchAll(listenerLine)]
       .filter(([, , boundPath]) => boundPath === path)

@@ -13,6 +13,11 @@ export * from './sqlite';
 export * from './system-time';
 export * from './terminal';
 export * from './tcp-ends';
-export { EngineNotRunning, isActivationSocket, refuseActivation } from './docker-activation';
+export {
+  EngineNotRunning,
+  isActivationSocket,
+  refuseActivation,
+  stoppingEngine,
+} from './docker-activation';
 export * from './unit-state';
 export * from './wireguard-key';

@@ -22,7 +22,9 @@ export function missingNameProblem(
   const [own] = bearersOf(state, network.id, name);
   if (own !== undefined) {
     const isUp = state.host(own.host)?.state === 'up';
-    const reason = isUp ? (own.unready ?? 'not ready') : 'on a host that is down';
+    const reason = isUp ? own.unready : 'on a host that is down';
+    // It may have become ready since the report.
+    if (reason === undefined) return problem;
     return saying(
       textOf('name_not_found.unready', { asked, bearer: placeOf(state, own), state: reason }),
     );

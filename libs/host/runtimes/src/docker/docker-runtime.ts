@@ -2,6 +2,7 @@
 
 import { constants } from 'node:os';
 import type { ClusterSide } from '@skein/agent';
+import { Mutex } from '@skein/basics';
 import { projectNameOf } from '@skein/share';
 import type { Container, ListedContainer } from '../containers/container';
 import { inLanes } from '../containers/lanes';
@@ -47,6 +48,7 @@ const idleStates = ['created', 'exited', 'restarting'];
 export class DockerRuntime implements Runtime<DockerContainer> {
   /** Docker 20.10 does not answer while a container is paused in the middle of its health check. */
   readonly mayHangOnPaused = true;
+  readonly #oneStartAtATime = new Mutex();
   readonly #signals = new StopSignals();
 
   constructor(private readonly options: DockerRuntimeOptions) {}
@@ -105,11 +107,17 @@ export class DockerRuntime implements Runtime<DockerContainer> {
     return failed;
   }
 
-  async start({ id, failedStart }: Container): Promise<boolean> {
+  /**
+   * One at a time: before Docker 29, the request for an address does not name its container. Two
+   * that start together could get each other's addresses (P16).
+   */
+  start({ id, failedStart }: Container): Promise<boolean> {
     const { startApi } = this.options;
-    if ((await startApi.container(id))?.State.Error !== failedStart?.error) return false;
-    await startApi.startContainer(id);
-    return true;
+    return this.#oneStartAtATime.pass(async () => {
+      if ((await startApi.container(id))?.State.Error !== failedStart?.error) return false;
+      await startApi.startContainer(id);
+      return true;
+    });
   }
 
   /** An engine that stops sends no events for the signals to its containers. */

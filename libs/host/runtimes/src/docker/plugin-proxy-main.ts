@@ -25,7 +25,7 @@ const withoutDockerCode = 3;
 const checkEveryMs = 2_000;
 
 const [engineSocket = '', agentSocket = ''] = process.argv.slice(2);
-const isInstalled = /\/skein-(agent|plugin-proxy)\.service$/m.test(
+const isInstalled = /\/skein-(agent\.service|plugin-proxy\.service|worker)$/m.test(
   readOwnFile('/proc/self/cgroup'),
 );
 let seenAt = performance.now();

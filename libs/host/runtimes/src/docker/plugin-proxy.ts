@@ -4,7 +4,7 @@
 
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
 import type { AgentPresence } from './agent-presence';
-import { fixedReplies } from './plugin-core/fixed-replies';
+import { replyWithoutAgent } from './plugin-core/fixed-replies';
 
 const retryMs = 50;
 /** How often a waiting call checks whether the agent is away. */
@@ -123,14 +123,7 @@ function methodOf(call: Buffer): string | undefined {
   return call.length < bodyAt + bodyBytes ? undefined : /^\w+ \/(\S*)/.exec(head)?.[1];
 }
 
-/**
- * An engine asks only once what a plugin can do, so those calls get the agent's own answers.
- * `skein doctor` looks for `IsAgentAway`.
- */
 function answerWithoutAgent(method: string): string {
-  const error = "unavailable: Skein's agent is not running on this host: run 'skein doctor'";
-  const replies: Partial<Record<string, object>> = fixedReplies;
-  const fields = replies[method] ?? { Err: error, Error: error };
-  const body = JSON.stringify({ ...fields, IsAgentAway: true });
+  const body = replyWithoutAgent(method);
   return `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }

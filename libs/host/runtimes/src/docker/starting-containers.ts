@@ -3,7 +3,7 @@
 // container gets. Its names and rights come from the engine when it runs.
 
 import type { KnownContainer } from '@skein/agent';
-import { EngineNotRunning } from '@skein/machine';
+import { EngineNotRunning, isWorkerContainer } from '@skein/machine';
 import { nameOf, type ContainerSummary, type EngineApi } from './engine-api';
 
 export interface StartingContainersOptions {
@@ -49,6 +49,8 @@ export class StartingContainers {
         locked.push(...(await this.#locked(left.splice(0, batchSize))));
       return locked.map((each) => ({ id: each.Id, name: nameOf(each) }));
     } catch (thrown) {
+      // Without systemd: an engine that has started the agent's container answers when it is ready.
+      if (isWorkerContainer() && !this.options.isEngineUp()) return 'booting';
       return thrown instanceof EngineNotRunning && thrown.isStarting ? 'booting' : undefined;
     }
   }

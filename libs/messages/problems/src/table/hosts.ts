@@ -61,6 +61,8 @@ export const hostProblems = {
       noPlugin: 'its containers cannot use the networks: run skein cni install --network NAME',
       swarm: 'services cannot use the networks: run skein docker enable-swarm',
       snap: 'Docker from snap is not supported. It may start containers before Skein after a reboot, and Skein does not read its DNS settings. Use the package docker.io or docker-ce instead.',
+      atBoot:
+        'its plugin {plugin} is off, so the next boot would wait minutes for Skein: run docker restart skein',
       oldBridge:
         '{path} names the driver skein, but {name} is still a bridge. Take the project down, and up again.',
       lostPlugin: {

@@ -147,6 +147,7 @@ export const settingNames = {
     "SKEIN_CONTEXT",
     "SKEIN_DEBUG",
     "SKEIN_HOME",
+    "SKEIN_JOIN",
     "SKEIN_KEY",
     "SKEIN_TOKEN",
     "SKEIN_URL"

@@ -60,3 +60,8 @@ export const admissionsSocketName = 'rootless.sock';
 
 /** Where systemd lets root reach the Podman of a user. */
 export const podmanSocketOf = (uid: number): string => `/run/skein-podman/${uid}.sock`;
+
+/** Whether this is the container that runs a worker on a host without a package. */
+export const isWorkerContainer = (): boolean => existsSync('/etc/skein-worker-container');
+/** On the host, while that container runs. Its `systemctl` asks there. */
+export const supervisorSocket = '/run/skein-worker.sock';

@@ -1,9 +1,9 @@
 // Repeats the starts that got no address because the agent or the cluster was away or the host was
 // drained, since a runtime tries each start only once. start-plan.ts decides which are repeated.
 // Before Docker 29, a booting engine does not tell whose start it is. Those starts are refused, and
-// repeated here one after the other (P16).
+// repeated here too (P16).
 
-import { elapsed, Mutex } from '@skein/basics';
+import { elapsed } from '@skein/basics';
 import { EngineNotRunning } from '@skein/machine';
 import type { Needs } from '../../needs';
 import type { Container } from '../container';
@@ -28,7 +28,6 @@ export class FailedStarts {
   /** When a start last failed, by the container's id. */
   readonly #failedAtMs = new Map<string, number>();
   readonly #reports: StartReports;
-  readonly #oneAtATime = new Mutex();
   /** Checks continue until one after this time has found nothing. */
   #dueUntil = 0;
   #state: 'new' | 'checking' | 'idle' | 'stopped' = 'new';
@@ -113,11 +112,10 @@ export class FailedStarts {
   async #start(container: Container): Promise<boolean> {
     const { runtime, logger, time } = this.options;
     const { id, name, failedStart, pod } = container;
-    const start = (): Promise<boolean> => runtime.start(container);
     try {
-      if (failedStart?.cause === 'boot') return await this.#oneAtATime.pass(start);
-      const isStarted = await start();
-      if (isStarted && pod === undefined) this.#reports.started(name);
+      const isStarted = await runtime.start(container);
+      if (isStarted && pod === undefined && failedStart?.cause !== 'boot')
+        this.#reports.started(name);
       return isStarted;
     } catch (thrown) {
       logger.failed('start a container', { container: name, fault: String(thrown) });

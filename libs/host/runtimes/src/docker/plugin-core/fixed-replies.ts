@@ -28,3 +28,14 @@ export const fixedReplies = {
   // A pool is a subnet of a network, so there is nothing to release.
   'IpamDriver.ReleasePool': {},
 } satisfies Partial<Record<Method, object>>;
+
+/**
+ * An engine asks only once what a plugin can do, so those calls get the agent's own answers.
+ * `skein doctor` looks for `IsAgentAway`.
+ */
+export function replyWithoutAgent(method: string): string {
+  const error = "unavailable: Skein's agent is not running on this host: run 'skein doctor'";
+  const replies: Partial<Record<string, object>> = fixedReplies;
+  const fields = replies[method] ?? { Err: error, Error: error };
+  return JSON.stringify({ ...fields, IsAgentAway: true });
+}
