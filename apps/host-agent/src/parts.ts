@@ -94,7 +94,7 @@ export function buildParts(config: HostAgentConfig, plainLogger: Logger) {
   add(forwardsPart(state, kernel, messenger));
   add(clusterTestPart(config, state, names));
   const { traces } = add(explainPart(agent, kernel, names, { bridge: dockerBridge, egress }));
-  const { flows } = add(flowsPart(state, kernel, names, traces));
+  const { flows } = add(flowsPart(state, kernel, names, traces, config.stateDir));
   add(lostPortsPart(agent, gossipPort));
   add(machinePart(config, state, messenger));
   const { problemWatch } = add(problemsPart(state, parts, names, flows));

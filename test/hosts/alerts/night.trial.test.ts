@@ -160,6 +160,12 @@ describeWherePossible(lacking, 'a cluster that nobody watches', () => {
   it('names the flows that a switch to deny would cut, and how to allow them', async () => {
     await skein('network update shop --policy audit');
     await soon(async () => expect(await skein('flows shop')).toMatch(/app +db/));
+    await world.on('h2', 'docker exec mail wget -qO- db');
+    await soon(async () => expect(await skein('flows shop')).toMatch(/mail +db/));
+    await world.cutAndBoot('h2');
+    await world.on('h1', 'systemctl restart skein-agent');
+    await soon(async () => expect(await skein('flows shop')).toMatch(/mail +db/));
+    await soon(() => world.on('h2', 'docker exec app true'));
     const said = await world.refused('h1', 'skein network update shop --policy deny');
     expect(said).toMatch(/app +db/);
     await world.on(

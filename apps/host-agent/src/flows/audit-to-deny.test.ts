@@ -135,6 +135,7 @@ function audit(all: readonly Seen[]): void {
       share: () => shareOf(hostId),
       time,
       logger: silentLogger,
+      file: { read: () => undefined, write: () => undefined },
       kernel: {
         readFlows: async () => ({ elements: counted.get(hostId) ?? [], counters: {}, open: [] }),
       },

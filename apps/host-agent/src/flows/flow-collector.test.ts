@@ -50,6 +50,7 @@ let reading: FlowReading;
 let requests: FlowRequest[];
 let timers: (() => void)[];
 let now: number;
+let file: string;
 let collector: FlowCollector;
 
 function setShare(options: Partial<ShareNetwork>, more: Partial<Share> = {}): void {
@@ -69,9 +70,8 @@ async function seen(found: Partial<FlowReading> = {}): Promise<string[]> {
   );
 }
 
-beforeEach(() => {
-  [requests, timers, now] = [[], [], 0];
-  reading = { elements: [], counters: {}, open: [] };
+/** Starts an agent that has only the file of the one before. */
+function startAgent(): void {
   const time: Time = {
     wallMs: () => now,
     monotonicMs: () => now,
@@ -85,6 +85,53 @@ beforeEach(() => {
     time,
     logger: silentLogger,
     kernel: { readFlows: async (request) => (requests.push(request), reading) },
+    file: { read: () => JSON.parse(file), write: (saved) => void (file = JSON.stringify(saved)) },
+  });
+}
+
+beforeEach(() => {
+  [requests, timers, now, file] = [[], [], 0, 'null'];
+  reading = { elements: [], counters: {}, open: [] };
+  startAgent();
+});
+
+describe('the next agent', () => {
+  const elements = [element('audited', counted('10.1.0.3', '10.1.0.2', 80, 5))];
+
+  beforeEach(async () => {
+    setShare({});
+    setShare({ policy: 'audit' });
+    await seen({ elements });
+    now = 60_000;
+  });
+
+  it('has the flows, and does not add what the kernel had counted', async () => {
+    collector.stop();
+    startAgent();
+    setShare({ policy: 'audit' });
+    expect(await seen({ elements })).toEqual(['web-1 > db 80/tcp allowed 5']);
+    expect(await collector.report('n')).toEqual({
+      flows: [expect.anything()],
+      since: 0,
+      missed: 0,
+    });
+  });
+
+  it('has them after a power cut too', async () => {
+    timers.shift()!();
+    await collector.report('n');
+    startAgent();
+    setShare({ policy: 'audit' });
+    expect(await seen()).toEqual(['web-1 > db 80/tcp allowed 5']);
+  });
+
+  it('has none of a network that has stopped collecting', async () => {
+    collector.stop();
+    startAgent();
+    setShare({});
+    startAgent();
+    setShare({ policy: 'audit' });
+    expect(await seen()).toEqual([]);
   });
 });
 

@@ -20,6 +20,7 @@ import { collectedFlows, fewerFlows, flowsByService, type Flow } from '@skein/sh
 import { canonicalAddress, policyTable } from '@skein/dataplane';
 import { FlowPeers } from './flow-peers';
 import { FlowTable, keepMs, type DomainsOf } from './flow-table';
+import { savedFlowsSchema, type SavedFlows } from './saved-flows';
 import type { HostState, ShareChanges } from '@skein/agent';
 
 export interface FlowCollectorOptions extends Pick<
@@ -27,6 +28,7 @@ export interface FlowCollectorOptions extends Pick<
   'hostId' | 'netnsPrefix' | 'share' | 'time' | 'logger'
 > {
   readonly kernel: FlowReader;
+  readonly file: { read(): unknown; write(saved: SavedFlows): void };
   /** Returns for each pair of client and server the names that the client has looked up. */
   readonly namesOf?: (netns: string, pairs: [string, string][]) => Promise<NamesOfAddress[] | null>;
   readonly refusedLookups?: (netns: string) => Promise<RefusedLookup[] | null>;
@@ -39,6 +41,9 @@ const readFlowsEveryMs = 2_000;
 const listOpenEveryMs = 15_000;
 /** A host leaves a network with its last container, which may be the one whose flows somebody looks for. */
 const maxLeftNetworks = 16;
+
+/** A new flow is saved within the first time, and new counts of known flows within the second. */
+const saveAfterMs = { flows: 10_000, counts: 600_000 };
 
 /** These must fit into a message beside the other flows. */
 const maxCalledFlows = 250;
@@ -66,8 +71,12 @@ export class FlowCollector {
   #hasShare = false;
   #cancel: (() => void) | undefined;
   #isStopped = false;
+  #saved = { atMs: -Infinity, outline: '' };
 
-  constructor(private readonly options: FlowCollectorOptions) {}
+  constructor(private readonly options: FlowCollectorOptions) {
+    for (const saved of savedFlowsSchema.safeParse(options.file.read()).data ?? [])
+      this.#left.set(saved.network.id, this.#begin(saved.network, saved));
+  }
 
   /** By name of the network. */
   get tables(): [string, Pick<FlowTable, 'refused' | 'missed'>][] {
@@ -116,6 +125,7 @@ export class FlowCollector {
   stop(): void {
     this.#isStopped = true;
     this.#cancel?.();
+    if (this.#networks.size > 0) this.#save();
   }
 
   #followAll(): void {
@@ -143,21 +153,24 @@ export class FlowCollector {
       this.#networks.set(network.id, collecting);
     }
     for (const id of [...this.#left.keys()].slice(0, -maxLeftNetworks)) this.#left.delete(id);
+    // A network that no longer collects must not come back with old flows.
+    if ([...before.keys()].some((id) => !this.#networks.has(id) && !this.#left.has(id)))
+      this.#save();
     this.#hasShare = true;
     this.#schedule();
   }
 
-  #begin(network: ShareNetwork): Collecting {
+  #begin(network: ShareNetwork, saved?: SavedFlows[number]): Collecting {
     const peers = new FlowPeers(this.options.hostId);
     return {
       network,
-      since: this.options.time.wallMs(),
-      isRestarted: !this.#hasShare,
+      since: saved?.since ?? this.options.time.wallMs(),
+      isRestarted: saved?.isRestarted ?? !this.#hasShare,
       listedAt: undefined,
       reading: Promise.resolve(),
       peers,
-      table: new FlowTable(peers),
-      called: new FlowTable({ holderOf: (text) => peers.calledAt(text) }),
+      table: new FlowTable(peers, saved?.table),
+      called: new FlowTable({ holderOf: (text) => peers.calledAt(text) }, saved?.called),
     };
   }
 
@@ -168,8 +181,33 @@ export class FlowCollector {
 
   async #readAll(): Promise<void> {
     for (const collecting of this.#networks.values()) await this.#readOrWarn(collecting);
+    const isNew = this.#outline() !== this.#saved.outline;
+    const waitedMs = this.options.time.monotonicMs() - this.#saved.atMs;
+    if (waitedMs >= (isNew ? saveAfterMs.flows : saveAfterMs.counts)) this.#save();
     this.#cancel = undefined;
     this.#schedule();
+  }
+
+  /** It changes with each new flow, and when a network begins to collect. */
+  #outline(): string {
+    return [...this.#networks.values()].map(({ since, table }) => `${since} ${table.size}`).join();
+  }
+
+  #save(): void {
+    const { file, time } = this.options;
+    const now = time.wallMs();
+    this.#saved = { atMs: time.monotonicMs(), outline: this.#outline() };
+    file.write(
+      [...this.#left.values(), ...this.#networks.values()].map(
+        ({ network, since, isRestarted, table, called }) => ({
+          network,
+          since,
+          isRestarted,
+          table: table.toSave(now),
+          called: called.toSave(now),
+        }),
+      ),
+    );
   }
 
   #readOrWarn(collecting: Collecting): Promise<void> {

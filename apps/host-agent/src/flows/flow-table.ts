@@ -16,6 +16,7 @@ import {
   type FlowPeer,
 } from '@skein/share';
 import type { FlowPeers } from './flow-peers';
+import type { CountedElement, SavedTable } from './saved-flows';
 
 /** Long enough for a weekly job. */
 export const keepMs = 8 * 86_400_000;
@@ -38,11 +39,29 @@ export class FlowTable {
   /** Connections for which the kernel had no room, and flows for which this table had none. */
   missed = 0;
   #flows = new Map<string, Flow>();
-  #elements = new Map<string, FlowElement>();
+  #elements = new Map<string, CountedElement>();
   #counters: FlowReading['counters'] = {};
   #missedOpen = 0;
 
-  constructor(private readonly peers: Pick<FlowPeers, 'holderOf'>) {}
+  constructor(
+    private readonly peers: Pick<FlowPeers, 'holderOf'>,
+    saved?: SavedTable,
+  ) {
+    if (saved === undefined) return;
+    for (const flow of saved.flows) this.#add(flow);
+    this.missed = saved.missed;
+    this.#elements = new Map(Object.entries(saved.elements));
+    this.#counters = saved.counters;
+  }
+
+  get size(): number {
+    return this.#flows.size;
+  }
+
+  toSave(now: number): SavedTable {
+    const elements = Object.fromEntries(this.#elements);
+    return { flows: this.flows(now), missed: this.missed, elements, counters: this.#counters };
+  }
 
   flows(now: number): Flow[] {
     return [...this.#flows.values()].filter(({ lastAt }) => now - lastAt < keepMs);
@@ -54,8 +73,10 @@ export class FlowTable {
     domainsOf: DomainsOf = () => undefined,
   ): void {
     const before = this.#elements;
-    this.#elements = new Map(elements.map((element) => [elementKey(element), element]));
-    for (const [key, element] of this.#elements) {
+    this.#elements = new Map();
+    for (const element of elements) {
+      const key = elementKey(element);
+      this.#elements.set(key, { count: element.count, expiresInMs: element.expiresInMs });
       const count = newIn(element, before.get(key));
       const verdict = element.set.split('-')[2];
       const flow = count > 0 && this.#named({ ...element, count }, verdict === 'denied', now);
@@ -152,7 +173,7 @@ function elementKey({ set, source, destination, protocol, port }: FlowElement): 
 }
 
 /** The count starts again if the element has expired and come back between two readings. */
-function newIn({ count, expiresInMs }: FlowElement, before: FlowElement | undefined): number {
+function newIn({ count, expiresInMs }: FlowElement, before: CountedElement | undefined): number {
   if (before === undefined || count < before.count) return count;
   return count === before.count && expiresInMs > before.expiresInMs ? count : count - before.count;
 }

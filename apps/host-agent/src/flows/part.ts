@@ -3,6 +3,7 @@
 import type { HostState } from '@skein/agent';
 import type { NetlinkKernel } from '@skein/netlink';
 import type { NameFeed } from '@skein/resolver';
+import { noteFile } from '@skein/runtimes';
 import type { Traces } from '../explain/traces';
 import type { HostPart } from '../host-part';
 import { FlowCollector } from './flow-collector';
@@ -13,11 +14,13 @@ export function flowsPart(
   kernel: NetlinkKernel,
   names: NameFeed,
   traces: Traces,
+  stateDir: string,
 ): HostPart & { flows: FlowCollector } {
   const flows = new FlowCollector({
     hostId,
     netnsPrefix,
     kernel,
+    file: noteFile(stateDir, 'flows', logger),
     share,
     namesOf: (netns, pairs) => names.process.ask('namesOf', netns, pairs),
     refusedLookups: (netns) => names.process.ask('takeRefused', netns),

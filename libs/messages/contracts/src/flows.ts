@@ -1,4 +1,4 @@
-// Who has talked to whom in a network. Each host keeps its own flows in memory, and the registry asks for them when somebody looks.
+// Who has talked to whom in a network. Each host keeps its own flows, and the registry asks for them when somebody looks.
 
 import * as z from 'zod';
 import { fewerFlows, flowSchema, type Flow } from '@skein/share';
@@ -44,7 +44,7 @@ export const flowCoverageSchema = z.object({
   collected: z.enum(['all', 'denied', 'none']),
   /** When the first of the hosts that answered began to count. */
   since: z.number().optional(),
-  /** Names of hosts whose agent has restarted lately, and so has forgotten its flows. */
+  /** Names of hosts whose agent has restarted lately, and has found no saved flows. */
   restarted: z.array(z.string()),
   /** Names of the network's hosts that are down or did not answer in time. Their flows are missing. */
   silent: z.array(z.string()),
