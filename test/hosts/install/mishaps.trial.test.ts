@@ -19,7 +19,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
 
   beforeAll(async () => {
     await world.add('h1', 'h2');
-    await world.hosts.onAll('dpkg --purge skein');
+    for (const host of ['h1', 'h2'] as const) await world.on(host, 'dpkg --purge skein');
     laptop = new Laptop(world.hosts);
     await laptop.meet('h1', 'h2');
   }, prepareMs);

@@ -3,7 +3,7 @@
 import { patiently } from '../kernels/pair';
 import { system } from '../systems';
 import { runChecks, type Check, type Suite } from './suite';
-import { demandHosts, forgetMirrors, installLine, pingAcross } from './repository';
+import { demandHosts, forgetMirrors, installLine, pingAcross, tokenIn } from './repository';
 
 export const arm64Suite: Suite = {
   name: 'arm64',
@@ -15,26 +15,29 @@ export const arm64Suite: Suite = {
         name: 'arm64-install',
         title: 'boot an arm64 machine under QEMU, and install with install.sh',
         run: async (hosts) => {
-          await hosts.startGuest('h1', guestSystem);
-          await patiently(() => hosts.on('h1', 'systemctl is-active multi-user.target'));
-          await forgetMirrors(hosts, 'h1');
-          await hosts.on('h1', installLine());
+          await hosts.startGuest('h2', guestSystem);
+          await patiently(() => hosts.on('h2', 'systemctl is-active multi-user.target'));
+          await forgetMirrors(hosts, 'h2');
+          await hosts.on('h2', installLine());
           return [
             await hosts.on(
-              'h1',
+              'h2',
               'echo "$(dpkg-query -W -f \'${Architecture}\' skein), Linux $(uname -r), Node $(/usr/lib/skein/node -v)" | grep ^arm64',
             ),
           ];
         },
       },
       {
-        name: 'arm64-cluster',
-        title: 'run init there, create a network, attach two endpoints and ping',
+        name: 'arm64-worker',
+        title: 'join a manager on amd64, and ping between endpoints of both',
         run: async (hosts) => {
-          await hosts.on('h1', 'skein init');
+          await hosts.boot('h1');
+          await forgetMirrors(hosts, 'h1');
+          await hosts.on('h1', installLine());
+          await hosts.on('h2', `skein join ${tokenIn(await hosts.on('h1', 'skein init'))}`);
           return [
-            await demandHosts(hosts, ['h1'], repository.version),
-            await pingAcross(hosts, ['h1', 'h1']),
+            await demandHosts(hosts, ['h1', 'h2'], repository.version),
+            await pingAcross(hosts, ['h1', 'h2']),
           ];
         },
       },

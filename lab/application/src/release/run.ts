@@ -24,9 +24,10 @@ const chosen = (only?: readonly string[]) =>
 export async function runRelease(options: RunOptions): Promise<ApplicationReport> {
   await demandMachine('release', programsForRelease(options.only), options.signal);
   const wanted = chosen(options.only);
-  const architectures = new Set(
-    wanted.map((suite) => (suite === arm64Suite ? 'arm64' : ownArchitecture)),
-  );
+  const architectures = new Set([
+    ownArchitecture,
+    ...(wanted.includes(arm64Suite) ? (['arm64'] as const) : []),
+  ]);
   const work = mkdtempSync(join(tmpdir(), 'skein-repository-'));
   const steps: StepReport[] = [];
   try {
