@@ -30,7 +30,8 @@ const receiver = `http.createServer(async (request, reply) => {
 
 const run = (name: string, options = ''): string =>
   `docker run -d --name ${name} --network shop --restart unless-stopped ${options} ${webServer(name)}`;
-const checked = '--health-cmd "test ! -e /ill" --health-interval 1s --health-retries 1';
+const checked = `--label com.docker.compose.service=cache --label com.docker.compose.project=shop \\
+  --health-cmd 'test ! -e /ill' --health-interval 1s --health-retries 1`;
 const caller = (name: string, url: string): string =>
   `docker run -d --name ${name} --network shop --restart unless-stopped --stop-signal KILL busybox \
      sh -c 'while sleep 2; do wget -T 1 -qO- ${url}; done'`;
@@ -138,6 +139,7 @@ describeWherePossible(lacking, 'a cluster that nobody watches', () => {
       await world.hosts.cutPower('h4');
       await eventually(async () => expect(codesIn('started')).toEqual(allCodes), 3 * sentWithinMs);
       const sent = messages.map(({ message }) => message).join('\n');
+      expect(sent).toContain('run on h3: systemctl restart docker');
       expect(await world.refused('h1', advised('table/upkeep: skein alert test', sent))).toContain(
         'status 503',
       );

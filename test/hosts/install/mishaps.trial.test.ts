@@ -33,7 +33,7 @@ describeWherePossible(lacking ?? lackingProgram('ssh', 'openssh-client'), 'skein
   });
 
   it('asks for the password whatever sudo says without one', async () => {
-    const sudo = `#!/bin/sh\ncase " $* " in *" -n "*) echo other words >&2; exit 1 ;; esac\nexec /usr/bin/sudo "$@"`;
+    const sudo = `#!/bin/sh\n[ "$2" != -n ] || { echo other words >&2; exit 1; }\nexec /usr/bin/sudo "$@"`;
     await world.on('h1', `install /dev/stdin /usr/local/bin/sudo <<'END'\n${sudo}\nEND`);
     expect(await install('admin@h1 --dry-run')).toMatchObject({ code: 0 });
   });

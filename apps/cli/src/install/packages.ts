@@ -89,6 +89,7 @@ export async function packageSource(given: readonly Package[], machines: readonl
  */
 const aptFunctions = `export DEBIAN_FRONTEND=noninteractive
   once_free() {
+    [ -e $1 ] || return 0
     for second in $(seq ${lockLimitSeconds}); do grep -q ":$(stat -c %i $1) " /proc/locks || break; sleep 1; done
   }
   finish_dpkg() { once_free /var/lib/dpkg/lock-frontend; dpkg --force-confdef --force-confold --configure -a || true; }

@@ -101,7 +101,7 @@ export async function survey(ssh: Ssh): Promise<Machine> {
     packageKind,
     version: partialStates.includes(state) ? undefined : word('version'),
     isHeld: selection === 'hold',
-    isDpkgInterrupted: facts.has('interrupted'),
+    isDpkgInterrupted: facts.has('interrupted') || partialStates.includes(state),
     host,
     isUp: z.object({ isUp: z.literal(true) }).safeParse(json('status')).success,
     isUnfinished: facts.has('unfinished'),

@@ -30,14 +30,14 @@ export const hostProblems = {
     text: 'Docker does not answer on this host.',
     remedy: 'Restart Docker.',
     message: {
-      socket: 'no engine answers at {socket}',
-      stopped: {
-        says: "Docker does not answer, although it has containers in Skein's networks",
-        steps: [{ run: 'systemctl restart docker', on: 'HOST' }],
+      socket: {
+        says: 'no engine answers at {socket}',
+        steps: [{ run: 'systemctl restart docker' }],
       },
+      stopped: "Docker does not answer, although it has containers in Skein's networks",
     },
     // A restart also starts an engine that is stopped.
-    steps: [{ run: 'systemctl restart docker' }],
+    steps: [{ run: 'systemctl restart docker', on: 'HOST' }],
     followsOnHost: ['engine_silent'],
     restsOnTimeout: true,
   },
