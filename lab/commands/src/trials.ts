@@ -167,7 +167,7 @@ export const trials: readonly Trial[] = [
     ),
   ),
   release('release', 'install', 'examples', 'upgrade'),
-  // Debian has no Node 26 yet.
+  // It needs nodejs.org or a mirror.
   optional(release('arm64', 'arm64')),
   booted('fresh', `fresh --only ${firstMachine}`, 'git'),
   more(booted('more-fresh', `fresh --only ${otherThan(firstMachine, freshNames)}`, 'git')),
