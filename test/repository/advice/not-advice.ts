@@ -2,7 +2,7 @@
 
 /** These commands change nothing, so no fault can end with them. */
 export const onlyReads =
-  / (doctor|status|show|list|top|addresses|keys|alarms|podman info|compose ps)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
+  / (doctor|status|show|list|top|addresses|keys|alarms|podman info|docker logs|compose ps)$| --help$|: skein (export|cluster test|doctor --all|explain --connect)$/;
 
 /** These texts describe something, or are no message. */
 const mentions = [
@@ -20,9 +20,12 @@ const mentions = [
   'install/packages: systemctl start',
   'install/packages: systemctl try-restart',
   'install/probes: sed -n',
+  'install/survey: docker container',
+  'install/survey: docker info',
   'install/survey: firewall-cmd --state',
   'install/survey: skein status --json',
   'output/failure: skein install',
+  'ssh/ssh: docker exec',
   'ssh/ssh: ssh knows',
   'contracts/managers: skein cluster',
   'install/by-hand: skein authority create --manager',
@@ -74,6 +77,7 @@ const nextSteps = [
   'setup/runtimes: podman run',
   'setup/runtimes: skein cni install --network',
   'token/token: skein token create --role',
+  'worker/worker: docker exec',
 ];
 
 export const notAdvice: readonly string[] = [...mentions, ...ownCommands, ...nextSteps];

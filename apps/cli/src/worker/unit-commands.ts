@@ -3,7 +3,7 @@
 
 import { matchesGlob } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { Supervisor } from './supervisor';
+import type { WorkerSupervisor } from './worker-supervisor';
 import type { Unit } from './unit';
 
 const options = {
@@ -20,7 +20,7 @@ const withoutEffect = ['enable', 'unmask', 'reset-failed', 'daemon-reload'];
 export class UnitCommands {
   readonly #units: Readonly<Record<string, Unit>>;
 
-  constructor(private readonly supervisor: Supervisor) {
+  constructor(private readonly supervisor: WorkerSupervisor) {
     this.#units = {
       'skein-upkeep.service': supervisor.upkeep,
       'skein-agent.service': supervisor.agent,

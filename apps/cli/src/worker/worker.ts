@@ -16,7 +16,7 @@ import { checkFailed, checkKernel } from '../machine/machine-checks';
 import { Steps } from '../output/steps';
 import { demandOptions } from './container-checks';
 import { dataFolder } from './docker-options';
-import { Supervisor } from './supervisor';
+import { WorkerSupervisor } from './worker-supervisor';
 import { UnitCommands } from './unit-commands';
 
 /** The digest of the last token that has worked. A host that has left must not join again with it. */
@@ -34,7 +34,7 @@ export async function worker(out: Output, joinOptions: string[], { check }: { ch
   mounts.follow('/run');
   if ((await connected(supervisorSocket))?.destroy())
     throw checkFailed('Another container of Skein runs on this host', 'Stop that one first.');
-  const supervisor = new Supervisor(mounts);
+  const supervisor = new WorkerSupervisor(mounts);
   const server = await serve(new UnitCommands(supervisor));
   const end = async (code: number): Promise<void> => {
     await supervisor.stop();

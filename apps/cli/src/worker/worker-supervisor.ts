@@ -44,7 +44,7 @@ function unitCommand(name: string, prefix: readonly string[]): UnitCommand {
 const runScript = async (name: string, command: string): Promise<string> =>
   (await promisify(execFile)('sh', [join(homeFolder(), 'deploy', name), command])).stdout;
 
-export class Supervisor {
+export class WorkerSupervisor {
   readonly agent = new Unit({
     command: () => unitCommand('skein-agent.service', ['outlive', '--tied']),
   });
