@@ -19,7 +19,7 @@ const kindsOfProduct = new Set(
 );
 
 /** The kinds that a release has brought. They need data as soon as that release is in the list. */
-const newKinds: Readonly<Record<string, readonly string[]>> = {};
+const newKinds: Readonly<Record<string, readonly string[]>> = { '0.9.0': ['alert'] };
 
 /** The local cluster that is recorded cannot have these. */
 const neverRecorded = [

@@ -103,3 +103,22 @@ it('extends the limit of a call only while the registry answers, and not without
   expect(leftAt(45_000, true)).toBe(5_000);
   expect(leftAt(50_000, true)).toBe(0);
 });
+
+it('gives a container the address that another one of this host releases a moment later', async () => {
+  const request = async (): Promise<object> => {
+    if (own.running('e1') !== undefined) throw new SkeinError('address_taken', 'held by e1');
+    return { endpoint: { ...place, id: 'e2', mac: '02:00:00:00:00:02' } };
+  };
+  const share = () => ({ networks: [], endpoints: [holder] });
+  const { endpoints, own, committed } = withGivenRegistry({ time: systemTime, request, share });
+  const place = { networkId: 'n1', addresses: ['10.1.0.2/24'], engine: 'docker' as const };
+  const holder = { ...place, id: 'e1', mac: '02:00:00:00:00:01', host: 'h1', name: 'db' };
+  committed.restore({ hosts: [], networks: [], endpoints: [{ ...holder, aliases: [] }] });
+  own.follow(null);
+  endpoints.cluster.connect();
+  const wanted = { endpointId: 'e2', network: 'n1', engine: 'docker', addresses: ['10.1.0.2'] };
+  const attach = endpoints.attach(wanted as AttachRequest, noLimit);
+  await new Promise((resolve) => setImmediate(resolve));
+  own.apply(own.running('e1')!, { kind: 'stop', mayReturn: false });
+  expect(await attach).toMatchObject({ id: 'e2', addresses: place.addresses });
+});

@@ -12,6 +12,7 @@ import {
   type ShareEndpoint,
   type ShareNetwork,
 } from '@skein/contracts';
+import { withoutPrefix } from '@skein/ip';
 import type { Logger, Messenger } from '@skein/messaging';
 import { elapsed, type Waiters } from '@skein/basics';
 import { canonicalJson } from '@skein/share';
@@ -73,6 +74,8 @@ export interface HostEndpointsOptions extends ClusterAccessOptions {
 }
 
 const sharePollMs = 200;
+/** `docker stop` can return before Docker has released the container's addresses. */
+const releaseWaitMs = 1_000;
 
 /** By this text in a container's error, the agent knows that it must repeat the start. */
 export const repeatedStartText =
@@ -198,6 +201,8 @@ export class HostEndpoints {
     if (known !== undefined) return known;
     const networkId =
       this.network(request.network)?.id ?? (await this.#leftNetworkId(request, limit));
+    const isFree = (): boolean => !this.#isHeldHere(networkId, request.addresses);
+    if (engine !== undefined && !isFree()) await waiters.until(isFree, releaseWaitMs);
     const situation = () => this.#idle.situationIn(networkId);
     const choose = (more?: Partial<Starting>) =>
       chooseAddresses({ ...request, networkId, ...more }, situation());
@@ -278,6 +283,16 @@ export class HostEndpoints {
     if (isInShare() || !hasOwn()) return granted;
     abandon();
     throw new UsedIdError();
+  }
+
+  /** Whether a running container of this host has one of these addresses. */
+  #isHeldHere(networkId: string, wanted: readonly string[] = []): boolean {
+    if (wanted.length === 0) return false;
+    return this.side
+      .share()
+      .endpoints.filter((endpoint) => endpoint.networkId === networkId)
+      .filter(({ addresses }) => addresses.some((text) => wanted.includes(withoutPrefix(text))))
+      .some(({ id }) => this.options.own.running(id) !== undefined);
   }
 
   /** Refuses the MAC of a running container, as a manager would. */
