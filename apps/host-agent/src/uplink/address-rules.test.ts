@@ -1,7 +1,7 @@
 // test/kernel/uplink/firewall.test.ts and `skein verify firewalls` have the real programs.
 
 import { expect, it } from '@jest/globals';
-import { copyChanges } from './address-rules';
+import { copyChanges, needsGuard } from './address-rules';
 
 const containers = {
   nat: [
@@ -76,4 +76,12 @@ it('marks the packets that have met the copies of ufw-docker, which a reload of 
     `-I DOCKER-USER 4 -d 240.0.0.0/5 ${mark} -j DROP`,
   ]);
   expect(copyChanges(ofUfw, containers)).toEqual([]);
+});
+
+it('keeps ports closed under ufw-docker until Docker has started', () => {
+  const listing = ['-N DOCKER-USER', '-A DOCKER-USER -j ufw-user-forward'];
+  const beforeDocker = { nat: [], uplinks: containers.uplinks };
+  expect(needsGuard(listing, beforeDocker)).toBe(true);
+  expect(copyChanges(listing, beforeDocker)).toEqual([]);
+  expect(needsGuard(['-N DOCKER-USER'], beforeDocker)).toBe(false);
 });

@@ -15,6 +15,7 @@ const seenBit = '0x40/0x40';
 const marking = ` -o ${hostLinkPrefix}+${copyMark} -j MARK --set-xmark ${seenBit}`;
 /** For Skein's own chain, which outlives a reload of ufw. */
 export const dropUnmarked = `-o ${hostLinkPrefix}+ -m mark ! --mark ${seenBit} -j DROP`;
+const dockersJump = '-A FORWARD -j DOCKER-USER';
 const dockerBridges = ['docker0', 'docker+', 'br-+', 'br+'];
 
 export interface Containers {
@@ -56,12 +57,23 @@ export function copyChanges(listing: readonly string[], containers?: Containers)
  * Each reload of ufw writes the rules of ufw-docker again, without the copies. So a rule that goes
  * with the copies marks each packet, and Skein's chain lets no new client in without that mark.
  */
-export function needsMarking(listing: readonly string[], containers?: Containers): boolean {
-  const asksUfw = listing.some((line) => /^-A DOCKER-USER -j ufw6?-user-forward$/.test(line));
-  if (!asksUfw || !listing.includes('-A FORWARD -j DOCKER-USER')) return false;
+function needsMarking(listing: readonly string[], containers?: Containers): boolean {
+  if (!asksUfw(listing) || !listing.includes(dockersJump)) return false;
   const rules = withCopies([...operatorChains(listing).values()].flat(), containers);
   return rules.some((rule) => rule.includes(copyMark));
 }
+
+/**
+ * Whether Skein's chain must drop the packets without that mark. Only a running Docker leads packets
+ * to the rules of ufw-docker. Until then no packet has the mark, so only ufw lets clients in.
+ */
+export function needsGuard(listing: readonly string[], containers?: Containers): boolean {
+  if (asksUfw(listing) && !listing.includes(dockersJump)) return containers !== undefined;
+  return needsMarking(listing, containers);
+}
+
+const asksUfw = (listing: readonly string[]): boolean =>
+  listing.some((line) => /^-A DOCKER-USER -j ufw6?-user-forward$/.test(line));
 
 /** Whether the rules have copies, or need some. */
 export const knowsContainers = (listing: readonly string[], containers: Containers): boolean =>

@@ -7,7 +7,7 @@ import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
 import { fault, type Fault } from '@skein/problems';
-import { copyChanges, knowsContainers, mayNeedCopies, needsMarking } from './address-rules';
+import { copyChanges, knowsContainers, mayNeedCopies, needsGuard } from './address-rules';
 import {
   dropsByPolicy,
   iptablesChanges,
@@ -52,7 +52,7 @@ export async function keepFirewall(
       const containers = { nat, uplinks: isShared ? {} : (use.uplinks ?? {}) };
       const copied = mayChange && isUsed(use) ? containers : undefined;
       const copies = copyChanges(listing, copied);
-      const ofChain = iptablesChanges(listing, isWanted, needsMarking(listing, copied));
+      const ofChain = iptablesChanges(listing, isWanted, needsGuard(listing, copied));
       const changes = isShared && !isWanted ? [] : [...ofChain, ...copies];
       let isChanged = mayChange;
       try {
