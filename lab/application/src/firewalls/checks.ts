@@ -77,6 +77,8 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     await hosts.shutDown(host);
     await hosts.boot(host);
     await site.on('systemctl start docker; podman start --all');
+    // Before Docker 29, the agent starts the containers after Docker has answered.
+    await soon(() => site.on('[ -z "$(docker ps -qf status=exited)" ]'));
     const failed = await hosts.try(host, 'systemctl is-failed nftables at-boot');
     if (failed.code === 0)
       throw new Error(await site.on('journalctl -n 9 -b -u nftables -u at-boot'));
