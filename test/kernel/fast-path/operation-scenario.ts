@@ -224,12 +224,13 @@ const steps = {
     const { b } = peers;
     await programRule(['h1'], {});
     await programRule(['h2'], { policy: 'deny' });
-    await Promise.all([b.run('listen', 82), one.run('listen', 50_000)]);
+    // A port like a client's, but above those that earlier connections may still hold.
+    await Promise.all([b.run('listen', 82), one.run('listen', 62_000)]);
     const allowed = await one.run('ask', tcp(addressOfB, 82), 20);
     await b.run('stopListening', 82);
     return {
       allowed,
-      callBack: await b.run('ask', { ...tcp('10.1.0.2', 50_000), fromPort: 82 }),
+      callBack: await b.run('ask', { ...tcp('10.1.0.2', 62_000), fromPort: 82 }),
       otherPort: await one.run('ask', tcp(addressOfB, 81)),
     };
   },
