@@ -68,9 +68,12 @@ function needsMarking(listing: readonly string[], containers?: Containers): bool
  * to the rules of ufw-docker. Until then no packet has the mark, so only ufw lets clients in.
  */
 export function needsGuard(listing: readonly string[], containers?: Containers): boolean {
-  if (asksUfw(listing) && !listing.includes(dockersJump)) return containers !== undefined;
-  return needsMarking(listing, containers);
+  return isUfwDockerUnused(listing) ? containers !== undefined : needsMarking(listing, containers);
 }
+
+/** Whether the host has the rules of ufw-docker, and no packet is led to them. */
+export const isUfwDockerUnused = (listing: readonly string[]): boolean =>
+  asksUfw(listing) && !listing.includes(dockersJump);
 
 const asksUfw = (listing: readonly string[]): boolean =>
   listing.some((line) => /^-A DOCKER-USER -j ufw6?-user-forward$/.test(line));

@@ -7,7 +7,13 @@ import { readOwnFile } from '@skein/machine';
 import type { Logger } from '@skein/messaging';
 import { forwardChains } from '@skein/netlink';
 import { fault, type Fault } from '@skein/problems';
-import { copyChanges, knowsContainers, mayNeedCopies, needsGuard } from './address-rules';
+import {
+  copyChanges,
+  isUfwDockerUnused,
+  knowsContainers,
+  mayNeedCopies,
+  needsGuard,
+} from './address-rules';
 import {
   dropsByPolicy,
   iptablesChanges,
@@ -67,7 +73,11 @@ export async function keepFirewall(
       }
       const current = isChanged && copies.length > 0 ? await listingOf(path) : listing;
       const isCopied = isUsed(use) && knowsContainers(current, containers);
-      findings.push(...iptablesFindings(program, current, use, isWanted && isChanged, isCopied));
+      const hasChain = isWanted && isChanged;
+      const arePortsClosed = hasChain && use.hasPorts && isUfwDockerUnused(current);
+      if (arePortsClosed) findings.push(fault('firewall_closes_port.withoutDocker', { program }));
+      const passing = arePortsClosed ? { ...use, hasPorts: false } : use;
+      findings.push(...iptablesFindings(program, current, passing, hasChain, isCopied));
       if (isCopied && !isChanged && copyChanges(current, containers).length > 0)
         findings.push(fault('firewall_opened.addresses', { program }));
     }

@@ -18,7 +18,7 @@ import {
   startWithBridges,
 } from './places';
 import type { NamedCells, Row } from './rows';
-import { checkReload, checkSideDoors, mappedVaultPorts } from './side-doors';
+import { checkReload, checkSideDoors, checkWithoutJump, mappedVaultPorts } from './side-doors';
 import { isClosedByDesign, type Cell, type Site } from './table';
 
 interface Check {
@@ -188,7 +188,12 @@ export function checksOf(site: Site, row: Row, debianPackage: string): Check[] {
     { name: 'table', run: () => compare([...named, ...untilMended]) },
     { name: 'explain', run: () => explainCells(site, found) },
     ...(untilMended.length > 0 ? [{ name: 'remedy', run: mend }] : []),
-    ...(row.name === 'ufw-docker' ? [{ name: 'reload', run: () => checkReload(site) }] : []),
+    ...(row.name === 'ufw-docker'
+      ? [
+          { name: 'reload', run: () => checkReload(site) },
+          { name: 'no-jump', run: () => checkWithoutJump(site) },
+        ]
+      : []),
     { name: 'outside', run: countAsOutside },
     ...(row.name === 'plain' ? [{ name: 'side-doors', run: () => checkSideDoors(site) }] : []),
     { name: 'egress', run: () => checkEgress(site, found) },

@@ -51,6 +51,23 @@ export async function checkReload(site: Site): Promise<string> {
   return 'the published port stays closed';
 }
 
+/** Only a running Docker adds the jump to the rules of ufw-docker. */
+export async function checkWithoutJump(site: Site): Promise<string> {
+  const { port = 0 } = places.find(({ name }) => name === 'api') ?? {};
+  await site.on('iptables -D FORWARD -j DOCKER-USER');
+  try {
+    await soon(() => site.on('skein doctor | grep "does not use the rules of ufw-docker"'));
+    const [answer] = await site.fetch('/run/netns/internet', [
+      { address: publicAddresses.ipv4, port },
+    ]);
+    demand(answer?.page !== 'api', 'the published port is open');
+  } finally {
+    await site.on('iptables -I FORWARD -j DOCKER-USER');
+  }
+  await soon(() => site.on('iptables -S DOCKER-USER | grep MARK'));
+  return 'the published port stays closed, and doctor says why';
+}
+
 /** Over IPv6, Docker's proxy passes a client on, as it does for the programs of the host. */
 async function demandMappedPorts(site: Site): Promise<void> {
   const admitted = async (name: string, addresses: readonly string[]): Promise<string> => {

@@ -336,6 +336,8 @@ export const hostProblems = {
       // ufw would write the rule again.
       ufw: `${closedPort} find it with \`ufw status numbered\`, and delete it`,
       iptables: `${closedPort} run \`{command}\``,
+      withoutDocker:
+        'Docker does not use the rules of ufw-docker in {program}, so only the clients that ufw allows to be routed reach published ports',
       nftables: `${closedPort} run \`{command}\`, and remove it from its file`,
     },
   },
