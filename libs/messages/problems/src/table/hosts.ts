@@ -337,7 +337,7 @@ export const hostProblems = {
       ufw: `${closedPort} find it with \`ufw status numbered\`, and delete it`,
       iptables: `${closedPort} run \`{command}\``,
       withoutDocker:
-        'Docker does not use the rules of ufw-docker in {program}, so only the clients that ufw allows to be routed reach published ports',
+        'Docker does not use the rules of ufw-docker in {program}, so a client of a published port needs a rule for routed traffic',
       nftables: `${closedPort} run \`{command}\`, and remove it from its file`,
     },
   },
