@@ -79,6 +79,24 @@ it('names a server on the loopback address, and a name that leads nowhere', asyn
   await untilListed('shop');
 });
 
+it('names a stopped service whose port is one of -p, until it is removed', async () => {
+  const { h1 } = docker.engines;
+  await docker.network('site', '10.89.0.0/24', { confined: true, outbound: true });
+  const labels = ['project=site', 'service=nginx'].map(
+    (text) => `--label=com.docker.compose.${text}`,
+  );
+  await docker.run('h1', 'site-nginx-1', '--network=site', '--publish=8089:80', ...labels);
+  await eventually(async () =>
+    expect(await docker.stack.skein('endpoint show site site-nginx-1 --json')).toContain('8089:80'),
+  );
+  await h1.run('stop', '--time=0', 'site-nginx-1');
+  expect(await untilListed('site', 'port_without_backend')).toMatchObject([
+    { severity: 'broken', detail: expect.stringMatching(/8089:80.*site-nginx-1 on h1 is stopped/) },
+  ]);
+  await h1.run('rm', 'site-nginx-1');
+  await untilListed('site');
+});
+
 it('names a sidecar that its restarted owner has left without a network', async () => {
   const { h2 } = docker.engines;
   await docker.network('tunnels', '10.87.0.0/24');

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import type { TestReport } from '@skein/contracts';
 import type { Stack } from '@skein/harness';
 import { netnsOfHost } from '@skein/local-cluster';
+import type { ServiceTraffic } from '@skein/contracts';
 import { eventually } from '@skein/waiting';
 import { skipFileIf } from '../support/where-possible';
 import { FastPathShop, fileBytes, lackingForShop } from './fast-path-shop';
@@ -48,6 +49,23 @@ it('counts its bytes in the traffic between hosts, and in the metrics', async ()
   const metrics = await fetch(`${stack.cluster.url}/v1/metrics/host-agent/h1`, { headers });
   const [, bytes] = /^skein_fast_path_bytes\{.*"shop".*\} (\d+)/m.exec(await metrics.text()) ?? [];
   expect(Number(bytes)).toBeGreaterThan(fileBytes / 2);
+});
+
+it('counts its bytes for the services at both ends', async () => {
+  const bytes = async (): Promise<number[]> => {
+    const { services } = JSON.parse(await stack.skein('flows shop --json')) as ServiceTraffic;
+    const fields = ['sentBytes', 'receivedBytes'] as const;
+    return fields.map((field) => services.reduce((sum, service) => sum + service[field], 0));
+  };
+  const before = await bytes();
+  await shop.download();
+  for (const [at, after] of (await bytes()).entries()) {
+    expect(after - before[at]!).toBeGreaterThan(fileBytes);
+    expect(after - before[at]!).toBeLessThan(fileBytes * 1.2);
+  }
+  const headers = { authorization: `Bearer ${stack.cluster.token}` };
+  const metrics = await fetch(`${stack.cluster.url}/v1/metrics/host-agent/h1`, { headers });
+  expect(await metrics.text()).toMatch(/^skein_service_bytes\{.*"received".*\} \d{7}/m);
 });
 
 it('is named by explain and cluster test if the underlay loses what no trial sends', async () => {

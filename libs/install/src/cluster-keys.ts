@@ -1,4 +1,4 @@
-// The keys of a cluster, by who holds them: the root keys can be offline, managers have the secrets, and every host has the access.
+// The keys of a cluster, by who holds them: nobody keeps the root keys, managers have the secrets, and every host has the access.
 
 import { createHash, randomBytes, X509Certificate } from 'node:crypto';
 import {
@@ -31,6 +31,7 @@ export interface Keys extends AuthorityKeys {
 
 /** Not needed while the cluster runs. */
 export type RootKeys = Pick<Keys, 'operator' | 'certificates'>;
+/** Up to 0.8.0, `init` left them in this file. */
 export const rootKeysName = 'root-keys.json';
 
 export interface ManagerSecrets {

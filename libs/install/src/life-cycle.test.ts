@@ -109,8 +109,7 @@ const setUp =
   async (machine) => {
     await removeUnfinished(needsOf(machine), machine);
     const existing = readSetup(machine.root);
-    const ofInit = existing === undefined ? { rootKeys: cluster.rootKeys } : {};
-    const given = fresh().manager === undefined ? { joinToken: 'token' } : ofInit;
+    const given = fresh().manager === undefined ? { joinToken: 'token' } : {};
     await setUpHost(existing ?? fresh(), given, needsOf(machine), machine);
   };
 
@@ -185,7 +184,7 @@ const commands: Record<string, Command> = {
   init: {
     run: setUp(() => manager),
     ends: 'manager',
-    check: (_, machine) => expect(machine.has('/etc/skein/root-keys.json')).toBe(true),
+    check: (_, machine) => expect(machine.has('/etc/skein/root-keys.json')).toBe(false),
   },
   join: { run: setUp(() => worker), ends: 'worker', isFromNpm: true },
   'init, and then leave': { run: setUp(() => manager), next: leave, ends: 'unused' },

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkeinError } from '@skein/errors';
 import { joinTokenPath, manifestPath, stateDir } from './agent-files';
-import { rootKeysName, type RootKeys } from './cluster-keys';
+import { rootKeysName } from './cluster-keys';
 import { ensureHost, readAgentSettings, readDescription } from './ensure-host';
 import { configFolder } from './host-description';
 import { managerOnlyNames, type HostSetup } from './host-files';
@@ -79,7 +79,6 @@ export async function removeUnfinished(needs: HostNeeds, machine = thisMachine) 
 }
 
 interface Given {
-  readonly rootKeys?: RootKeys;
   readonly joinToken?: string;
   /**
    * Writes the data of a backup. It is called only for a new host, before host.json is written, so that a repeated command never replaces
@@ -91,20 +90,17 @@ interface Given {
 /** Creates the host, or starts what an existing one lacks. A new host that fails is removed again, unless it is only late. */
 export async function setUpHost(
   setup: HostSetup,
-  { rootKeys, joinToken, restoreStore }: Given,
+  { joinToken, restoreStore }: Given,
   needs: HostNeeds,
   machine = thisMachine,
 ): Promise<void> {
   const isNew = readDescription(machine.root) === undefined;
   if (isNew) demandUnused(setup.host.role === 'manager', machine.root);
-  const putSecret = (path: string, line: string): void =>
-    machine.put({ path, mode: 0o600, text: `${line}\n` });
   try {
     if (isNew) noteUnfinished(setup, machine);
     if (isNew) await restoreStore?.();
-    if (rootKeys !== undefined)
-      putSecret(join(configFolder, rootKeysName), JSON.stringify(rootKeys, null, 2));
-    if (joinToken !== undefined) putSecret(joinTokenPath, joinToken);
+    if (joinToken !== undefined)
+      machine.put({ path: joinTokenPath, mode: 0o600, text: `${joinToken}\n` });
     try {
       await needs.bringUp(setup, async () => {
         await ensureUnits(needs.homeFolder(), needs.findNatsServer(), machine);

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, it, jest } from '@jest/globals';
 import * as authority from '@skein/authority';
+import { SkeinError } from '@skein/errors';
 import type { ManagerEntry } from '@skein/contracts';
 import type { FakeMachine } from '../test/fake-machine';
 import type { HostDescription } from './host-description';
@@ -378,4 +379,16 @@ describe('a manager behind NAT', () => {
     const kept = install.describedBy(moved, [{ ...managers[0]!, state: 'active' }]);
     expect([kept.managers[0]?.address, install.publicAddressOf(kept)]).toEqual([listed, outside]);
   });
+});
+
+it('a worker notes a refused copy of the backup for its agent, until it gets one', async () => {
+  const machine = await machineOf({ ...described, role: 'worker', managers: [h2] });
+  const faultAfter = async (code?: 'unavailable' | 'limit_reached'): Promise<unknown> => {
+    const fetchCopy = async () => (code ? Promise.reject(new SkeinError(code, code)) : undefined);
+    await upkeepWith(() => ({ fetchCopy }))(machine);
+    return machine.files()[`${install.stateDir}/backup-copy-fault`];
+  };
+  expect(await faultAfter('unavailable')).toBeUndefined();
+  expect(await faultAfter('limit_reached')).toBe('limit_reached');
+  expect(await faultAfter()).toBeUndefined();
 });

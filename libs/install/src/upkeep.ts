@@ -136,10 +136,18 @@ async function keepCopy(needs: UpkeepNeeds, machine: Machine): Promise<void> {
   const [setup, { managers, rollout }] = [readSetup(root), savedList(join(root, stateDir))];
   // The next stage of a rotation must not wait for it.
   if (setup === undefined || managers.length === 0 || rollout?.isFinished === false) return;
-  // The former copy stays, and the next run tries again.
-  const text = await needs.fetchCopy(setup, managers).catch((thrown: unknown) => {
-    needs.note(`no new copy of the backup: ${SkeinError.from(thrown).message}`);
-  });
+  const faultPath = join(stateDir, upkeepFiles.copyFault);
+  let text: string | undefined;
+  try {
+    text = await needs.fetchCopy(setup, managers);
+  } catch (thrown) {
+    const { message, retryable } = SkeinError.from(thrown);
+    // The former copy stays, and the next run tries again. Absent managers are problems already.
+    needs.note(`no new copy of the backup: ${message}`);
+    if (!retryable) machine.put({ path: faultPath, mode: 0o600, text: message });
+    return;
+  }
+  if (existsSync(join(root, faultPath))) machine.remove(faultPath);
   if (text === undefined) return;
   ensureFolder(join(root, backupFolder), 0o700);
   machine.put({ path: copyPathOf(setup.host.clusterId), mode: 0o600, text });

@@ -17,6 +17,13 @@ import { lookupsRule, Sites } from './sites';
 const engine = chosenEngine();
 const [api, www] = ['198.18.0.6', '198.18.0.7'];
 
+/** Sends a datagram from the given address to the port at which Docker's resolver listens. */
+const askEnginePort = `
+  const sockets = fs.readFileSync('/proc/net/udp', 'utf8').matchAll(/: 0B00007F:(\\w+)/g);
+  const [port] = [...sockets].map(([, hex]) => parseInt(hex, 16)).filter((port) => port !== 61053);
+  const socket = dgram.createSocket('udp4').bind(0, process.argv[1]).unref();
+  socket.send('query', port, '127.0.0.11', (error) => console.log(error?.code ?? 'sent'));`;
+
 describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain rules', () => {
   let docker: DockerStack;
   let sites: Sites;
@@ -151,6 +158,23 @@ describeWherePossible(engine.lacking ?? lackingForEngines(engine.path), 'domain 
 
   it('leave lookups as on a bridge, after a lost datagram and behind a firewall or a VPN', () =>
     compareLookups(sites));
+
+  it("hold for queries that are sent straight to the port of Docker's resolver", async () => {
+    await sites.network('vault', 'allow');
+    await sites.start('spy', '--network', 'vault');
+    const pid = await sites.engine.run('inspect', '-f', '{{.State.Pid}}', 'spy');
+    const askDocker = async (source: string): Promise<string> => {
+      const program = [process.execPath, '-e', askEnginePort, source];
+      const command = ['nsenter', `--net=/proc/${pid.trim()}/ns/net`, ...program];
+      return (await sites.stack.run(command)).stdout.trim();
+    };
+    const outcomes = () => Promise.all(['127.0.0.1', '127.0.83.107'].map(askDocker));
+    expect(await outcomes()).toEqual(['sent', 'sent']);
+    await sites.stack.skein('network update vault --policy deny');
+    expect(await outcomes()).toEqual(['EPERM', 'EPERM']);
+    await sites.setRules('vault', lookupsRule);
+    expect(await outcomes()).toEqual(['sent', 'sent']);
+  });
 
   it('come with a warning if they are suggested for jobs that have ended', async () => {
     await sites.network('jobs', 'audit');

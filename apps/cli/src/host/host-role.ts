@@ -55,7 +55,9 @@ export async function demote({ api, out }: Session, reference: string, options: 
     );
   }
   if (started.managers.some(({ id, hasRootKeys }) => id === host && hasRootKeys)) {
-    out.note(`${host} still has the root keys: move /etc/skein/root-keys.json to a safe place`);
+    out.note(
+      `${host} still has the root keys: delete /etc/skein/root-keys.json, which nothing needs`,
+    );
   }
   out.show({ host, managers }, () => `${host} is a worker; ${summary(managers)}`);
 }

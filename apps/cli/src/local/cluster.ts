@@ -23,6 +23,8 @@ import { createProgress, type Progress } from './progress';
 import { nextCommands } from './next-commands';
 import { portNotes } from './port-notes';
 import { noClusterNote, pageLink, targetLines } from './target-note';
+import { Api } from '../client/api';
+import { firstDefaults } from '../setup/network-defaults';
 import { invalidOption } from '../framework/invalid-field';
 
 export const localName = 'local';
@@ -85,6 +87,7 @@ export async function up(options: UpOptions): Promise<void> {
       tracing: tracingFor(progress),
       progress: (step) => task.detail(step),
     });
+    await setFirstDefaults(cluster);
     const size = await sizeOf(cluster);
     cluster.detach();
     const { natsUrl, natsCreds } = cluster.record;
@@ -102,6 +105,13 @@ export async function up(options: UpOptions): Promise<void> {
   for (const command of [...targetLines(cluster), ...(await nextCommands(cluster))])
     progress.note(`  ${command}`);
   progress.note(`stop it with ${commandName(home)} down`);
+}
+
+/** Networks then behave as in a cluster of `skein init`, which the manual describes. */
+async function setFirstDefaults({ url, token }: LocalCluster): Promise<void> {
+  const api = new Api({ url, token, source: 'local cluster' });
+  const { revision } = await api.get('/v1/cluster/defaults');
+  if (revision === 0) await api.patch('/v1/cluster/defaults', firstDefaults);
 }
 
 function storeTexts({ store }: { readonly store?: string | undefined }): string {

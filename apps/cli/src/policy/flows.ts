@@ -2,9 +2,14 @@
 
 import { listed } from '@skein/basics';
 import type { FlowCoverage, FlowList, LeftOutFlow } from '@skein/contracts';
-import { colors, counted, time, type Output } from '@skein/cli-output';
+import { colors, counted, formatBytes, time, type Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
-import { coverageWarnings, verdictText } from '@skein/gateway-client';
+import {
+  coverageWarnings,
+  serviceRates,
+  verdictText,
+  type ServiceRate,
+} from '@skein/gateway-client';
 import { printableLine, stderr } from '@skein/machine';
 import { flowKey, flowPortText, peerText, policyFileText, type Flow } from '@skein/share';
 import { pause, untilInterrupt } from '../framework/interrupt';
@@ -22,10 +27,21 @@ export async function flows({ api, out }: Session, network: string, options: Flo
   const { follow: isFollowing, ...query } = options;
   const look = (): Promise<FlowList> =>
     api.get('/v1/networks/{network}/flows', { network, ...query });
-  const list = await look();
-  if (isFollowing === true) return follow(out, list, look, (each) => coverageNotes(each, network));
+  if (isFollowing === true)
+    return follow(out, await look(), look, (each) => coverageNotes(each, network));
+  const [list, traffic] = await Promise.all([
+    look(),
+    // The flows are worth showing without the bytes, as while a manager is still to be upgraded.
+    options.denied
+      ? undefined
+      : api.ask('/v1/traffic/services', { network }).catch(() => undefined),
+  ]);
+  const services = traffic?.services ?? [];
   const none = options.denied === true ? 'no refused flows' : 'no flows';
-  out.show(list, () => flowTable(out, list.flows, none));
+  out.show({ ...list, services }, () => [
+    flowTable(out, list.flows, none),
+    ...bytesTable(out, serviceRates(services)),
+  ]);
   for (const note of [...sinceNote(list), ...coverageNotes(list, network)]) out.note(note);
 }
 
@@ -39,6 +55,18 @@ export function flowTable(out: Output, all: readonly Flow[], none: string): stri
     coloredVerdict(flow),
   ]);
   return out.table(['from', 'to', 'port', 'count', 'last seen', 'verdict'], rows, none);
+}
+
+function bytesTable(out: Output, services: readonly ServiceRate[]): string[] {
+  const rows = services.map(({ service, project, sentBytes, receivedBytes }) => [
+    service,
+    project,
+    formatBytes(sentBytes),
+    formatBytes(receivedBytes),
+  ]);
+  return rows.length === 0
+    ? []
+    : ['', out.table(['service', 'project', 'sent', 'received'], rows, '')];
 }
 
 function coloredVerdict(flow: Flow): string {

@@ -298,7 +298,8 @@ async function create(
   { store, layout }: InitOptions,
 ): Promise<void> {
   const { hostId, address, ports, tunnelPort, ...move } = place;
-  const { rootKeys, secrets, access } = await createCluster(Date.now());
+  // The root keys are not kept: a new authority comes with new keys.
+  const { secrets, access } = await createCluster(Date.now());
   const first: HostDescription = {
     format: 1,
     hostId,
@@ -318,5 +319,5 @@ async function create(
   const certificate = await managerCertificate(secrets, access.ca, certifiedAs(host), Date.now());
   const setup: HostSetup = { host, access, manager: { secrets, certificate } };
   steps.done(`Created the keys of cluster ${host.clusterId}`);
-  await setUpHost(setup, { rootKeys }, hostNeeds(steps));
+  await setUpHost(setup, {}, hostNeeds(steps));
 }

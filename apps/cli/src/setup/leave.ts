@@ -1,15 +1,11 @@
 // skein leave: removes this host from its cluster, and from the machine all that `join` or `init` has put there.
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Output } from '@skein/cli-output';
 import { SkeinError } from '@skein/errors';
 import {
-  configFolder,
   leaveHost,
   readSetup,
   removeUnfinished,
-  rootKeysName,
   thisMachine,
   type HostDescription,
 } from '@skein/install';
@@ -46,12 +42,6 @@ export async function leave(
   const { hostId, role } = setup.host;
   const isLast = role === 'manager' && (await isLastManager(setup.host));
   if (role === 'manager' && !force) throw managerStays(hostId, isLast === true);
-  const rootKeys = join(configFolder, rootKeysName);
-  if (existsSync(rootKeys) && !force) {
-    throw new SkeinError('host_in_use', `Host ${hostId} still has the root keys of its cluster`, {
-      hint: `Move ${rootKeys} to a safe place, or add --force to delete it.`,
-    });
-  }
   const isCopy = await isCopyOfManager(setup);
   const ofOriginal = isLast
     ? `Delete the cluster, with its keys and all its networks?`

@@ -1,10 +1,10 @@
-// The options that `skein init` gives to the new networks of a cluster.
+// The options that `skein init` and `skein up` give to the new networks of a cluster.
 
 import { defaultTunnelPort } from '@skein/share';
 import type { Api } from '../client/api';
 import type { Steps } from '../output/steps';
 
-const firstDefaults = {
+export const firstDefaults = {
   services: 'auto',
   outbound: true,
   confined: true,

@@ -6,8 +6,10 @@ import type {
   MemberStatus,
   NetworkView as Network,
   Problem,
+  ServiceTraffic,
 } from '@skein/contracts';
 import { SkeinError } from '@skein/errors';
+import { serviceRates, type ServiceRate } from '@skein/gateway-client';
 import type { Api } from '../client/api';
 import { quorumMargin, type Margin } from '../cluster/quorum';
 
@@ -46,6 +48,8 @@ export interface TopView {
   readonly cluster: ClusterView | null;
   readonly hosts: readonly HostView[];
   readonly networks: readonly NetworkView[];
+  /** The busiest is first. */
+  readonly services: readonly ServiceRate[];
   /** The causes that are not muted, the most urgent first. Null: the cluster gives no list. */
   readonly problems: readonly Problem[] | null;
 }
@@ -56,7 +60,16 @@ const maxCounted = 16;
 const limitMs = 3_000;
 
 export class ClusterPoller {
-  #last: TopView = { at: 0, failure: null, cluster: null, hosts: [], networks: [], problems: null };
+  #last: TopView = {
+    at: 0,
+    failure: null,
+    cluster: null,
+    hosts: [],
+    networks: [],
+    services: [],
+    problems: null,
+  };
+  #counts: ServiceTraffic['services'] = [];
   #lastAt = 0;
   readonly #usage = new Map<
     string,
@@ -69,13 +82,15 @@ export class ClusterPoller {
   async poll(): Promise<TopView> {
     const at = Date.now();
     try {
-      const [cluster, { hosts }, { networks }, list] = await Promise.all([
+      const [cluster, { hosts }, { networks }, list, traffic] = await Promise.all([
         this.api.ask('/v1/cluster', {}, limitMs),
         this.api.ask('/v1/hosts', { limit: 1_000 }, limitMs),
         this.api.ask('/v1/networks', { limit: 1_000 }, limitMs),
         // The frame says when the list is missing, and shows the rest.
         this.api.ask('/v1/problems', {}, limitMs).catch(() => undefined),
+        this.api.ask('/v1/traffic/services', {}, limitMs).catch(() => undefined),
       ]);
+      const counts = traffic?.services ?? [];
       await this.#count(networks);
       const seenAt = performance.now();
       this.#last = {
@@ -87,10 +102,12 @@ export class ClusterPoller {
           const usage = this.#usage.get(id);
           return { name, endpoints, hosts: hosts.length, used: usage?.used, total: usage?.total };
         }),
+        services: serviceRates(counts, this.#counts),
         problems:
           list?.problems.filter(({ isMuted, followsFrom }) => !isMuted && !followsFrom) ?? null,
       };
       this.#lastAt = seenAt;
+      this.#counts = counts;
     } catch (thrown) {
       this.#last = { ...this.#last, at, failure: SkeinError.from(thrown).message };
     }

@@ -4,7 +4,7 @@ import { colors, counted, formatBytes, formatDuration, truncate, widthOf } from 
 import { marginText } from '../cluster/quorum';
 import type { TopView } from './cluster-poller';
 
-export const panes = ['hosts', 'networks', 'events'] as const;
+export const panes = ['hosts', 'networks', 'services', 'events'] as const;
 export type Pane = (typeof panes)[number];
 
 export interface FrameState {
@@ -34,8 +34,20 @@ export function frame(view: TopView, state: FrameState): string[] {
   const columns = Math.max(minColumns, state.columns);
   const rows = Math.max(headLines + 2, state.rows);
   const body = rows - headLines - 1;
-  const lists =
-    columns >= wideColumns ? sideBySide(view, state, body, columns) : stacked(view, state, body);
+  // Events get at least a quarter of the lines.
+  const room = Math.floor((body * 3) / 4);
+  const services = serviceList(view, state);
+  const ofServices = Math.min(
+    services.rows.length && services.rows.length + 1,
+    Math.floor(room / 3),
+  );
+  const left = room - ofServices;
+  const lists = [
+    ...(columns >= wideColumns
+      ? sideBySide(view, state, left, columns)
+      : stacked(view, state, left)),
+    ...window(services, ofServices, state.offsets),
+  ];
   const events = eventPane(state, body - lists.length);
   const lines = [...head(view), ...lists, ...events, [foot(view)]];
   return lines.slice(0, rows).map((line) => paint(line, columns));
@@ -139,6 +151,24 @@ function networkList({ networks }: TopView, { focus }: FrameState): List {
   };
 }
 
+function serviceList({ services }: TopView, { focus }: FrameState): List {
+  const line = (name: string, owner: string, ...amounts: string[]): string =>
+    [fit(name, 18), fit(owner, 14), ...amounts.map((text) => text.padStart(10))].join(' ');
+  const rate = (bytes?: number): string =>
+    bytes === undefined ? '–' : formatBytes(Math.round(bytes));
+  const title = line('  SERVICE', 'PROJECT', 'SENT/S', 'RECEIVED/S', 'SENT', 'RECEIVED');
+  return {
+    pane: 'services',
+    title: [heading(title, focus === 'services')],
+    rows: services.map(
+      ({ service, project = '–', sentRate, receivedRate, sentBytes, receivedBytes }) => {
+        const amounts = [sentRate, receivedRate, sentBytes, receivedBytes].map(rate);
+        return [{ text: line(`  ${service}`, project, ...amounts) }];
+      },
+    ),
+  };
+}
+
 /** Large IPv6 counts are abbreviated. */
 const amount = (count: number | string): string =>
   Number(count) >= 1e9 ? Number(count).toExponential(1).replace('e+', 'e') : String(count);
@@ -148,10 +178,9 @@ const heading = (text: string, isFocused: boolean): Span => ({
   style: isFocused ? (each) => colors.bold(colors.cyan(each)) : colors.bold,
 });
 
-/** Narrow layout with the panes below each other. Events get at least a third of the lines. */
-function stacked(view: TopView, state: FrameState, lines: number): Line[] {
+/** Narrow layout with the panes below each other. */
+function stacked(view: TopView, state: FrameState, room: number): Line[] {
   const lists = [hostList(view, state), networkList(view, state)];
-  const room = Math.floor((lines * 2) / 3);
   const half = Math.floor(room / 2);
   const [hosts = 0, networks = 0] = lists.map(({ rows }) => rows.length + 1);
   const first = Math.min(hosts, Math.max(half, room - networks));
@@ -160,11 +189,11 @@ function stacked(view: TopView, state: FrameState, lines: number): Line[] {
   return lists.flatMap((list, index) => window(list, heights[index] ?? 0, state.offsets));
 }
 
-function sideBySide(view: TopView, state: FrameState, lines: number, columns: number): Line[] {
+function sideBySide(view: TopView, state: FrameState, room: number, columns: number): Line[] {
   const left = hostList(view, state);
   const right = networkList(view, state);
   const wanted = Math.max(left.rows.length, right.rows.length) + 1;
-  const height = Math.min(wanted, Math.floor((lines * 2) / 3));
+  const height = Math.min(wanted, room);
   const width = Math.floor((columns - gutter.text.length) / 2);
   const [hosts, networks] = [left, right].map((list) => window(list, height, state.offsets));
   return Array.from({ length: height }, (_, index) => [

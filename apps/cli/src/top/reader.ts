@@ -10,7 +10,7 @@ export interface ReaderState {
 
 export const atStart: ReaderState = {
   focus: 'hosts',
-  offsets: { hosts: 0, networks: 0, events: 0 },
+  offsets: { hosts: 0, networks: 0, services: 0, events: 0 },
 };
 
 /** `lengths` is the number of lines of each pane. Events are counted from the newest one, at the bottom. */

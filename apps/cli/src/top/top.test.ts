@@ -46,6 +46,10 @@ function viewOf(hosts: number, networks: number): TopView {
       repairs: 0,
       since: at - 65_000,
     })),
+    services: Array.from({ length: networks }, (_, n) => ({
+      ...{ owner: 'shop', project: 'shop', service: `app-${n + 1}` },
+      ...{ sentBytes: 2 ** 30, receivedBytes: 0, sentRate: 2_048, receivedRate: undefined },
+    })),
     networks: Array.from({ length: networks }, (_, n) => ({
       name: `net-${n + 1}`,
       endpoints: n,
@@ -95,6 +99,7 @@ describe('a frame', () => {
     expect(text).toMatch(/h3\s+draining/);
     expect(text).toMatch(/net-1\s+254\/254/);
     expect(text).toMatch(/net-2\s+1\/1\.8e19/);
+    expect(text).toMatch(/app-1\s+shop\s+2\.0 KiB\s+–\s+1\.0 GiB\s+0 B/);
     expect(text).toContain('40  endpoint.attached name=e40');
   });
 
@@ -111,11 +116,11 @@ describe('a frame', () => {
   });
 
   it('scrolls the active pane up to its end', () => {
-    const offsets = { hosts: 299, networks: 0, events: 0 };
+    const offsets = { hosts: 299, networks: 0, services: 0, events: 0 };
     const text = shown(viewOf(300, 2), stateOf(80, 24, { offsets })).join('\n');
     expect(text).toContain('h300');
     expect(text).not.toMatch(/ h1 /);
-    const older = stateOf(80, 24, { offsets: { hosts: 0, networks: 0, events: 39 } });
+    const older = stateOf(80, 24, { offsets: { hosts: 0, networks: 0, services: 0, events: 39 } });
     expect(shown(viewOf(3, 2), older).join('\n')).toContain(' 1  endpoint.attached name=e1');
   });
 
@@ -138,7 +143,7 @@ describe('a frame', () => {
 });
 
 describe('keys', () => {
-  const lengths: Record<Pane, number> = { hosts: 3, networks: 2, events: 40 };
+  const lengths: Record<Pane, number> = { hosts: 3, networks: 2, services: 2, events: 40 };
 
   it('are recognized when several arrive at once', () => {
     expect(keysIn('\x1b[A\x1b[Bjkq\t\x1b[Z\x03')).toEqual([

@@ -74,6 +74,7 @@ async function showLive({ api }: Session) {
     cluster: null,
     hosts: [],
     networks: [],
+    services: [],
     problems: [],
   };
   let wake = new AbortController();
@@ -88,8 +89,13 @@ async function showLive({ api }: Session) {
   };
   const onKey = (key: Key): void => {
     if (key === 'quit') return stop();
-    const { hosts, networks } = view;
-    const lengths = { hosts: hosts.length, networks: networks.length, events: events.length };
+    const { hosts, networks, services } = view;
+    const lengths = {
+      hosts: hosts.length,
+      networks: networks.length,
+      services: services.length,
+      events: events.length,
+    };
     reader = moved(reader, key, lengths);
     draw();
   };

@@ -52,6 +52,7 @@ export const scopedRoutes: Readonly<Record<string, ScopedRoute>> = {
     }),
   },
   listDevices: { needsNetwork: true },
+  getServiceTraffic: { needsNetwork: true },
   listProblems: {
     shown: ({ problems, ...rest }: { problems: Problem[] }, { names }) => ({
       ...rest,

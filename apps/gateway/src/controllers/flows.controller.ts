@@ -1,8 +1,13 @@
 // Routes for the flows of a network, the rules that they suggest, and the ways past the rules.
 
-import { flowsContract, suggestPolicyContract, waysOutContract } from '@skein/contracts';
+import {
+  flowsContract,
+  serviceTrafficContract,
+  suggestPolicyContract,
+  waysOutContract,
+} from '@skein/contracts';
 import * as z from 'zod';
-import type { InNetwork } from '../routes/path-parameters';
+import { networkParam, type InNetwork } from '../routes/path-parameters';
 import type { Query, RouteContext } from '../routes/route';
 import { ApiController, Route } from '../routes/route.decorator';
 import { queryFlag } from '../routes/shapes';
@@ -14,6 +19,7 @@ const flowsQuery = z.strictObject({
 const suggestionQuery = z.strictObject({
   denied: queryFlag('Also allow the flows that were denied.').optional(),
 });
+const trafficQuery = z.strictObject({ network: networkParam.optional() });
 const at = 1_790_000_000_000;
 const coverage = { collected: 'all' as const, since: at, silent: [], restarted: [], missed: 0 };
 
@@ -43,6 +49,34 @@ export class FlowsController {
   })
   listFlows({ params, query }: InNetwork & Query<typeof flowsQuery>, { ask }: RouteContext) {
     return ask(flowsContract, { ...params, ...query });
+  }
+
+  @Route('GET', '/v1/traffic/services', {
+    summary:
+      'Counts the bytes that each service has sent and received. Read from the hosts on request.',
+    role: 'viewer',
+    query: trafficQuery,
+    returns:
+      'The 2,000 largest counts, one for each service, network and host. To get a rate, compare two answers.',
+    reply: serviceTrafficContract.reply,
+    example: {
+      services: [
+        {
+          network: 'web',
+          project: 'shop',
+          service: 'db',
+          host: 'h1',
+          sentBytes: 96_400,
+          receivedBytes: 8_120,
+          at: 51_200,
+        },
+      ],
+      silent: [],
+    },
+    errors: ['network_not_found'],
+  })
+  getServiceTraffic({ query }: Query<typeof trafficQuery>, { ask }: RouteContext) {
+    return ask(serviceTrafficContract, query);
   }
 
   @Route('GET', '/v1/networks/{network}/policy/ways-out', {

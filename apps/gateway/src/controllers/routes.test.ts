@@ -119,6 +119,7 @@ describe('route table', () => {
       'GET /v1/tokens',
       'GET /v1/tokens/self',
       'GET /v1/traffic',
+      'GET /v1/traffic/services',
       'PATCH /v1/cluster/backup-schedule',
       'PATCH /v1/cluster/defaults',
       'PATCH /v1/hosts/{host}',

@@ -12,7 +12,7 @@ import {
   type ManagerList,
   type UpkeepResult,
 } from '@skein/contracts';
-import { readJson, replaceFile, writeMarker } from '@skein/machine';
+import { readJson, readOwnFile, replaceFile, writeMarker } from '@skein/machine';
 import type * as z from 'zod';
 import type { HostAgentConfig } from '../host-agent.config';
 
@@ -27,6 +27,11 @@ export class ManagerFolder {
 
   get result(): UpkeepResult | undefined {
     return this.#read(upkeepFiles.result, upkeepResultSchema);
+  }
+
+  get copyFault(): string | undefined {
+    const path = join(this.folder, upkeepFiles.copyFault);
+    return existsSync(path) ? tryOr(() => readOwnFile(path), undefined) : undefined;
   }
 
   get wantsPromotion(): boolean {

@@ -2,6 +2,7 @@
 // its identity has an upkeep.
 
 import type { HostState } from '@skein/agent';
+import { report } from '@skein/problems';
 import type { UnsavedFiles } from '../files/unsaved-files';
 import type { HostAgentConfig } from '../host-agent.config';
 import type { HostPart } from '../host-part';
@@ -30,6 +31,10 @@ export function upkeepPart(
   };
   return {
     start: () => watchAddress(watch),
+    problems: () => {
+      const error = folder.copyFault;
+      return error ? [report('task_failing', { task: 'fetch a copy of the backup', error })] : [];
+    },
     natsConnected: (connected) => {
       const messenger = remote?.withOwnServers(connected) ?? connected;
       follower = new ManagerFollower({ hostId, vtep, folder, messenger, unsaved, time, logger });

@@ -85,3 +85,20 @@ it('keeps ports closed under ufw-docker until Docker has started', () => {
   expect(copyChanges(listing, beforeDocker)).toEqual([]);
   expect(needsGuard(['-N DOCKER-USER'], beforeDocker)).toBe(false);
 });
+
+it("copies the rules of INPUT for all of Docker's bridges, and no others", () => {
+  const listing = [
+    '-N own',
+    '-A INPUT -s 172.16.0.0/12 -j ACCEPT',
+    '-A INPUT -i docker0 -j ACCEPT',
+    '-A INPUT ! -i br-+ -j own',
+    '-A INPUT -i br-+ -p tcp -m tcp --dport 22 -j DROP',
+    '-A own -i br+ -j ACCEPT',
+  ];
+  expect(copyChanges(listing, containers)).toEqual([
+    `-I INPUT 5 -i skup+ -p tcp -m tcp --dport 22 ${mark} -j DROP`,
+    `-I own 2 -i skup+ ${mark} -j ACCEPT`,
+  ]);
+  const copy = `own -i skup+ ${mark} -j ACCEPT`;
+  expect(copyChanges([...listing, `-A ${copy}`])).toEqual([`-D ${copy}`]);
+});

@@ -1,6 +1,6 @@
 // The operator's rules in DOCKER-USER often know containers by their addresses, as those of
 // ufw-docker do. The host sees other addresses for Skein's containers, so each such rule gets a
-// copy for them, right after it. Pure.
+// copy for them, right after it. So does a rule in INPUT for all of Docker's bridges. Pure.
 
 import { hostRanges } from '@skein/dataplane';
 import { containsCidr, isCatchAll, parseCidr } from '@skein/ip';
@@ -17,6 +17,8 @@ const marking = ` -o ${hostLinkPrefix}+${copyMark} -j MARK --set-xmark ${seenBit
 export const dropUnmarked = `-o ${hostLinkPrefix}+ -m mark ! --mark ${seenBit} -j DROP`;
 const dockersJump = '-A FORWARD -j DOCKER-USER';
 const dockerBridges = ['docker0', 'docker+', 'br-+', 'br+'];
+/** In INPUT, addresses may mean the LAN, and one bridge means no other network. */
+const fromAnyBridge = /(?<! !) -i br-?\+(?= |$)/;
 
 export interface Containers {
   /** The lines of `iptables -t nat -S`, in which the runtimes masquerade their subnets. */
@@ -36,8 +38,12 @@ export const mayNeedCopies = (listing: readonly string[]): boolean =>
  * `containers`, they remove all.
  */
 export function copyChanges(listing: readonly string[], containers?: Containers): string[] {
-  const chains = operatorChains(listing);
-  const wanted = new Map([...chains].map(([name, rules]) => [name, withCopies(rules, containers)]));
+  const [input, forwarding] = [operatorChains(listing, 'INPUT'), operatorChains(listing)];
+  const chains = new Map([...input, ...forwarding]);
+  const wanted = new Map<string, string[]>();
+  for (const [name, rules] of input)
+    wanted.set(name, withCopies(rules, containers && inputVariants));
+  for (const [name, rules] of forwarding) wanted.set(name, withForwardingCopies(rules, containers));
   if (needsMarking(listing, containers)) wanted.get('DOCKER-USER')?.unshift(marking);
   const isInPlace = (name: string): boolean =>
     wanted.get(name)?.join() === chains.get(name)?.join();
@@ -59,7 +65,7 @@ export function copyChanges(listing: readonly string[], containers?: Containers)
  */
 function needsMarking(listing: readonly string[], containers?: Containers): boolean {
   if (!asksUfw(listing) || !listing.includes(dockersJump)) return false;
-  const rules = withCopies([...operatorChains(listing).values()].flat(), containers);
+  const rules = withForwardingCopies([...operatorChains(listing).values()].flat(), containers);
   return rules.some((rule) => rule.includes(copyMark));
 }
 
@@ -78,31 +84,43 @@ export const isUfwDockerUnused = (listing: readonly string[]): boolean =>
 const asksUfw = (listing: readonly string[]): boolean =>
   listing.some((line) => /^-A DOCKER-USER -j ufw6?-user-forward$/.test(line));
 
-/** Whether the rules have copies, or need some. */
-export const knowsContainers = (listing: readonly string[], containers: Containers): boolean =>
-  listing.some((line) => line.includes(copyMark)) || copyChanges(listing, containers).length > 0;
+/** Whether the rules for forwarded traffic have copies, or need some. */
+export function knowsContainers(listing: readonly string[], containers: Containers): boolean {
+  const rules = [...operatorChains(listing).values()].flat();
+  return [...rules, ...withForwardingCopies(rules, containers)].some((rule) =>
+    rule.includes(copyMark),
+  );
+}
 
-/** Returns the conditions and the target of each rule in DOCKER-USER and the chains that it calls. */
-function operatorChains(listing: readonly string[]): Map<string, string[]> {
-  const chains = new Map<string, string[]>([['DOCKER-USER', []]]);
+/** Returns the conditions and the target of each rule in a chain and in the chains that it calls. */
+function operatorChains(listing: readonly string[], first = 'DOCKER-USER'): Map<string, string[]> {
+  const declared = new Set(listing.filter((line) => line.startsWith('-N ')));
+  const chains = new Map<string, string[]>([[first, []]]);
   for (const [name, rules] of chains) {
     const start = `-A ${name}`;
     for (const line of listing.filter((text) => text.startsWith(`${start} `))) {
       rules.push(line.slice(start.length));
       const target = / -[jg] (\S+)/.exec(line)?.[1] ?? '';
-      if (listing.includes(`-N ${target}`) && !chains.has(target)) chains.set(target, []);
+      if (declared.has(`-N ${target}`) && !chains.has(target)) chains.set(target, []);
     }
   }
   return chains;
 }
 
-function withCopies(rules: readonly string[], containers: Containers | undefined): string[] {
+function withForwardingCopies(rules: readonly string[], containers?: Containers): string[] {
+  return withCopies(rules, containers && ((rule) => variantsOf(rule, containers)));
+}
+
+function inputVariants(rule: string): string[] {
+  return [rule.replace(fromAnyBridge, ` -i ${hostLinkPrefix}+`)];
+}
+
+function withCopies(rules: readonly string[], variants?: (rule: string) => string[]): string[] {
   const own = rules.filter((rule) => !rule.includes(copyMark));
+  const written = new Set(own);
   return own.flatMap((rule) => {
     // An operator may have written a copy.
-    const copies = (containers ? variantsOf(rule, containers) : []).filter(
-      (copy) => !own.includes(copy),
-    );
+    const copies = (variants?.(rule) ?? []).filter((copy) => !written.has(copy));
     return [rule, ...copies.map((copy) => copy.replace(/( -[jg] \S+.*)?$/, `${copyMark}$1`))];
   });
 }

@@ -8,6 +8,7 @@ import {
   reachabilityContract,
   registryViewContract,
   reloadViewContract,
+  serviceTrafficContract,
   startTestContract,
   suggestPolicyContract,
   trafficContract,
@@ -57,6 +58,11 @@ export class DiagnosticsController {
   @Serve(trafficContract, { role: 'active' })
   traffic(_: unknown, context: RequestContext) {
     return this.current.domain.traffic.traffic(context);
+  }
+
+  @Serve(serviceTrafficContract, { role: 'active' })
+  serviceTraffic(request: ParsedRequestOf<typeof serviceTrafficContract>, context: RequestContext) {
+    return this.current.domain.traffic.ofServices(request.network, context);
   }
 
   @Serve(flowsContract, { role: 'active' })

@@ -13,15 +13,22 @@ const replaceText = `
     fs.writeFileSync(path, text.replaceAll(old, fresh).replaceAll(escaped(old), escaped(fresh)));
   }`;
 
+/** Prints ca.pem with an end in the past. Nobody checks the signature of a trusted root. */
+const printExpired = `
+  const root = new crypto.X509Certificate(fs.readFileSync('ca.pem'));
+  const timeOf = (date) => date.toISOString().replace(/\\D/g, '').slice(2, 14);
+  const bytes = Buffer.from(root.raw);
+  bytes.write(timeOf(new Date()), bytes.indexOf(timeOf(root.validToDate)));
+  console.log(String(new crypto.X509Certificate(bytes)));`;
+
 /** The hosts share the clock of this machine, so the root certificate gets an earlier end. */
 async function expireAuthority({ hosts }: Reader): Promise<void> {
   await hosts.outside(
     `cd "$world/h1/root/etc/skein"
-     "$1" -p 'require("./root-keys.json").certificates.key' >"$world/key"
-     expired=$(openssl x509 -in ca.pem -signkey "$world/key" -days 0)
-     "$1" -e "$2" -- "$(cat ca.pem)" "$expired" $(find "$world"/h?/root/etc/skein -type f)`,
+     "$1" -e "$2" -- "$(cat ca.pem)" "$("$1" -e "$3")" $(find "$world"/h?/root/etc/skein -type f)`,
     process.execPath,
     replaceText,
+    printExpired,
   );
   await hosts.on('h1', 'systemctl restart --no-block skein.target');
   await hosts.on('h2', 'systemctl restart --no-block skein.target');

@@ -9,7 +9,7 @@ import { familyOf, SOCK } from './codec';
 import { getConnections, parseConnection } from './connection-messages';
 import { pairKey } from './learned-maps';
 import { inNamespace, loadLibc, openSocket, type Libc } from './libc';
-import { loopbackIndex } from './link-messages';
+import { getLink, loopbackIndex, parseLinkBytes, type LinkBytes } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { forwardChainsOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
@@ -41,6 +41,11 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
       return { name, mac, isUp, addresses };
     });
   });
+}
+
+/** Only a container's own end of its veth counts the packets that the fast path has delivered. */
+export function linkBytesOf(sandbox: string): Promise<LinkBytes[] | null> {
+  return inspect(sandbox, (namespace) => namespace.socket.list(getLink(), parseLinkBytes));
 }
 
 /** Each namespace has its own count, and all have the same limit. Null if it tracks none. */

@@ -28,6 +28,7 @@ const IFLA = {
   MASTER: 10,
   LINKINFO: 18,
   IFALIAS: 20,
+  STATS64: 23,
   AF_SPEC: 26,
   GROUP: 27,
   NET_NS_FD: 28,
@@ -232,6 +233,21 @@ export function getOtherEnd({ peerIndex, peerNamespaceId }: FoundLink): Request 
   const { type, buffers } = getLink(peerIndex);
   const target = peerNamespaceId === undefined ? [] : [u32(IFLA.TARGET_NETNSID, peerNamespaceId)];
   return { type, buffers: [...buffers, ...target], tolerates: [ENODEV, EINVAL] };
+}
+
+export interface LinkBytes {
+  readonly mac: string;
+  readonly receivedBytes: number;
+  readonly sentBytes: number;
+}
+
+export function parseLinkBytes(body: Buffer): LinkBytes {
+  const found = new Attributes(body, ifinfomsgBytes);
+  // As `struct rtnl_link_stats64`: packets received and sent, and then bytes.
+  const stats = Uint8Array.from(found.bytes(IFLA.STATS64) ?? []);
+  const [, , received = 0n, sent = 0n] = new BigUint64Array(stats.buffer);
+  const mac = found.mac(IFLA.ADDRESS) ?? '';
+  return { mac, receivedBytes: Number(received), sentBytes: Number(sent) };
 }
 
 export function parseLink(body: Buffer): FoundLink {

@@ -50,8 +50,11 @@ export function tableRequests(table: NftTable, chains: readonly NftChain[], flag
 
 /** The table is created first, so that its removal never fails. */
 export function tableRemoval(table: NftTable): Request[] {
-  const removal = nftRequest(verbs.deleteTable, table.family, text(1, table.name));
-  return [...tableRequests(table, []), removal];
+  return [...tableRequests(table, []), tableDeletion(table)];
+}
+
+export function tableDeletion(table: NftTable): Request {
+  return nftRequest(verbs.deleteTable, table.family, text(1, table.name));
 }
 
 export function expression(name: string, ...attributes: Buffer[]): Buffer {
@@ -85,6 +88,18 @@ export function matchField(
 ): Buffer[] {
   const position = [be32(2, base), be32(3, offset), be32(4, value.length)];
   return [expression('payload', be32(1, register), ...position), compare(value, operator)];
+}
+
+const NFT_META_MARK = 3;
+const markBytes = (mark: number): Buffer => Buffer.from(Uint32Array.of(mark).buffer);
+
+export function matchMark(mark: number, operator?: keyof typeof operators): Buffer[] {
+  const read = expression('meta', be32(1, register), be32(2, NFT_META_MARK));
+  return [read, compare(markBytes(mark), operator)];
+}
+
+export function setMark(mark: number): Buffer[] {
+  return [load(markBytes(mark)), expression('meta', be32(2, NFT_META_MARK), be32(3, register))];
 }
 
 export function bytesOfAddress(plain: string): Buffer {

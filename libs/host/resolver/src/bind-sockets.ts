@@ -94,7 +94,7 @@ export function clientSocket(
   libc: Libc,
   via: Via,
   source: string,
-  to: { readonly address: string; readonly port: number; readonly mark?: number },
+  to: { readonly address: string; readonly port: number; readonly mark?: number | undefined },
 ): number {
   const family = source.includes(':') ? AF.INET6 : AF.INET;
   const socket = openSocket(libc, family, via === 'stream' ? SOCK_STREAM : SOCK_DGRAM);

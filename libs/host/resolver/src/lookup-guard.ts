@@ -4,7 +4,7 @@
 import type { ShareEndpoint } from '@skein/contracts';
 import { canonicalAddress, hasOutbound } from '@skein/dataplane';
 import { isPlainName, namesInQuestion, readMessage, replyTo } from '@skein/names';
-import { patternsOf } from '@skein/share';
+import { patternsOf, type LookupRule } from '@skein/share';
 import type { ContainerUpstream } from './container-upstream';
 import type { HostDomains, KnownNetwork } from './domains/host-domains';
 import type { EngineNames } from './engine-names';
@@ -38,11 +38,8 @@ export class LookupGuard {
   constructor(private readonly domains: Pick<HostDomains, 'of'>) {}
 
   around(upstream: Upstream, asker: Asker): Upstream {
-    const external = asker.attachments.filter(
-      (one) => !one.isInternal && !one.entry.network.internal,
-    );
-    // Nothing forwards the queries of a container that has only internal networks.
-    if (external.length === 0 || external.some(isUnlimited)) return upstream;
+    if (!limitsLookups(asker.attachments)) return upstream;
+    const external = asker.attachments.filter(isExternal);
     return {
       ask: async (message, via) => {
         const read = readMessage(message, via);
@@ -70,14 +67,11 @@ export class LookupGuard {
   /** A rule also covers the names that its answers have led to. */
   #allows({ entry, endpoint }: Attachment, names: readonly string[]): boolean {
     if (endpoint === undefined || !leadsOutside(entry)) return false;
-    const selectors = ['any', ...(endpoint.selectors ?? [])];
     const patterns = names.flatMap((name) => [
       ...patternsOf(name),
       ...(this.domains.of(entry)?.patternsFor(endpoint.id, name) ?? []),
     ]);
-    return (entry.lookupRules ?? []).some(
-      ({ from, pattern }) => selectors.includes(from) && (!pattern || patterns.includes(pattern)),
-    );
+    return rulesOf({ entry, endpoint }).some(({ pattern }) => patterns.includes(pattern ?? ''));
   }
 
   #note({ entry, endpoint }: Attachment, name: string): void {
@@ -91,13 +85,31 @@ export class LookupGuard {
   }
 }
 
+/** Whether there are outside names that the rules keep a container from looking up. */
+export function limitsLookups(attachments: readonly Attachment[]): boolean {
+  const external = attachments.filter(isExternal);
+  // Nothing forwards the queries of a container that has only internal networks.
+  return external.length > 0 && !external.some(isUnlimited);
+}
+
+function isExternal({ isInternal, entry }: Attachment): boolean {
+  return !isInternal && !entry.network.internal;
+}
+
+function rulesOf({ entry, endpoint }: Attachment): LookupRule[] {
+  const selectors = endpoint === undefined ? [] : ['any', ...(endpoint.selectors ?? [])];
+  return (entry.lookupRules ?? []).filter(({ from }) => selectors.includes(from));
+}
+
 /** Unless the network is confined, Docker's own bridge leads outside. */
 function leadsOutside({ network }: KnownNetwork): boolean {
   return hasOutbound(network) || network.confined !== true || (network.routes ?? []).length > 0;
 }
 
 /** The rules arrive together with the first endpoints. */
-function isUnlimited({ entry }: Attachment): boolean {
+function isUnlimited(attachment: Attachment): boolean {
+  const { entry } = attachment;
   const areRulesDue = entry.network.policy === 'deny' && !entry.isWhole;
-  return leadsOutside(entry) && entry.lookupRules === undefined && !areRulesDue;
+  const hasNoRules = entry.lookupRules === undefined && !areRulesDue;
+  return leadsOutside(entry) && (hasNoRules || rulesOf(attachment).some(({ pattern }) => !pattern));
 }

@@ -1,17 +1,15 @@
 // The resolvers of this host, and which names each client gets: one resolver in each network's namespace, one in each Docker container,
 // and one in the host's own namespace. Runs in the resolver process.
 
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, rmSync, statSync } from 'node:fs';
 import type { ShareEndpoint, ShareNetwork } from '@skein/contracts';
 import { address, formatAddress, parseAddress } from '@skein/ip';
 import { systemTime } from '@skein/machine';
 import {
-  ownedNamesOf,
   resolverAddress,
   resolverPrefix,
   Zone,
   type LocalNames,
-  type NamedService,
   type NamesOfAddress,
   type ResolverStatus,
   type View,
@@ -22,16 +20,15 @@ import type { BindRequest } from './bind-sockets';
 import { byOwnPath, leavesPast, pathsTo } from './container-paths';
 import { ContainerUpstream, type ServerPlace } from './container-upstream';
 import { EngineNames } from './engine-names';
+import { markFileOf, secretMark } from './engine-guard';
 import { FormerNames } from './former-names';
 import { Forwarder } from './forwarder';
-import { LookupGuard, type Attachment as Guarded } from './lookup-guard';
+import { limitsLookups, LookupGuard, type Attachment as Guarded } from './lookup-guard';
 import { NameserversFile } from './nameservers-file';
 import { PodmanBridges } from './podman-bridges';
 import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type {
   FoundAddress,
-  ListChange,
-  NamedRecord,
   PodmanSettings,
   RefusedLookup,
   ResolverChange,
@@ -54,6 +51,7 @@ import {
   redirectHostQueries,
   removeHostRedirect,
 } from './query-redirect';
+import { changeNames, changeRecords, changeServices } from './zone-changes';
 
 export interface NameServiceOptions extends ResolverOptions {
   readonly settings: ResolverSettings;
@@ -102,6 +100,7 @@ export class NameService implements ResolverQuestions {
   /** For queries through an uplink. They come from systemd-resolved, which would send them here again. */
   readonly #beyondResolved: Upstream;
   #hostFirewall: NetlinkSocket | undefined;
+  #mark: number | undefined;
 
   constructor(private readonly options: NameServiceOptions) {
     this.#domains = new HostDomains({
@@ -190,7 +189,7 @@ export class NameService implements ResolverQuestions {
       keepOnly(this.#sandboxes, change.kept, (sandbox) => sandbox.close());
     const entry = 'netns' in change ? this.#entries.get(change.netns) : undefined;
     if (entry === undefined) return;
-    if (change.kind === 'names') this.#changeNames(entry, change);
+    if (change.kind === 'names') changeNames(entry, change, this.#formerNames);
     else if (change.kind === 'services') changeServices(entry.zone, change);
     else if (change.kind === 'records') changeRecords(entry.zone, change);
     else if (change.kind === 'stopped') entry.zone.stopped.replace(change.names);
@@ -201,6 +200,9 @@ export class NameService implements ResolverQuestions {
       this.#checkNetwork(entry);
     }
     this.#domains.follow(entry, change.kind === 'names' ? change.put : []);
+    for (const resolver of this.#sandboxes.values())
+      if (resolver.sandbox.endpoints.some(({ networkId }) => networkId === entry.network.id))
+        resolver.followRules();
   }
 
   /** Opens resolvers after a failure, and closes those in deleted namespaces, which their sockets would keep alive. */
@@ -236,6 +238,7 @@ export class NameService implements ResolverQuestions {
   /** Removes what would outlast the process. */
   close(): void {
     for (const sandbox of this.#sandboxes.values()) sandbox.close();
+    rmSync(markFileOf(this.options.settings), { force: true });
     if (this.#host.resolver === null) return;
     changeLoopbackAddress(this.options.libc, 'remove', resolverPrefix);
   }
@@ -266,32 +269,6 @@ export class NameService implements ResolverQuestions {
       this.#domains.forget(entry);
     });
     this.#domains.keepFolders(kept);
-  }
-
-  #changeNames(entry: Entry, { put, removed }: ListChange<ShareEndpoint>): void {
-    const { endpoints } = entry;
-    for (const endpoint of put) {
-      const known = endpoints.get(endpoint.id);
-      if (known !== undefined) this.#formerNames.note(known, endpoint);
-    }
-    // Only the endpoints of containers have a use.
-    for (const ended of removed === 'others' ? [] : removed.map((id) => endpoints.get(id)))
-      if (ended?.use) entry.zone.stopped.noteEnded(ownedNamesOf(ended), systemTime.monotonicMs());
-    if (removed === 'others') {
-      endpoints.clear();
-      entry.isWhole = true;
-      const { services, records, stopped } = entry.zone;
-      entry.zone = new Zone<ShareEndpoint>(entry.network, [], services, records, stopped);
-    }
-    for (const id of removed === 'others' ? [] : [...removed, ...put.map((each) => each.id)]) {
-      const known = endpoints.get(id);
-      if (known !== undefined) entry.zone.remove(known);
-      endpoints.delete(id);
-    }
-    for (const endpoint of put) {
-      endpoints.set(endpoint.id, endpoint);
-      entry.zone.add(endpoint);
-    }
   }
 
   #checkNetwork(entry: Entry): void {
@@ -420,6 +397,8 @@ export class NameService implements ResolverQuestions {
           this.#attachmentsOf(resolver.sandbox).every(
             ({ endpoint }) => endpoint?.sandbox !== undefined,
           ),
+        isLimited: () => limitsLookups(this.#attachmentsOf(resolver.sandbox)),
+        mark: () => (this.#mark ??= secretMark(markFileOf(this.options.settings))),
         upstreamsIn: (netns, engine) => this.#upstreamsIn(netns, engine, () => resolver.sandbox),
         respond: (message, via, upstreams) =>
           this.#responder.respond(message, via, this.#viewOfSandbox(resolver.sandbox), () =>
@@ -490,21 +469,6 @@ export class NameService implements ResolverQuestions {
     const entries = from === resolverAddress ? [...this.#entries.values()] : [];
     return { home: null, others: entries.map(({ zone }) => zone), forwards: true };
   }
-}
-
-function changeServices(zone: Entry['zone'], { put, removed }: ListChange<NamedService>): void {
-  const gone = removed === 'others' ? [...zone.services].map(({ name }) => name) : removed;
-  for (const name of gone) zone.removeService(name);
-  for (const service of put) zone.putService(service);
-}
-
-function changeRecords(
-  { records }: Entry['zone'],
-  { put, removed }: ListChange<NamedRecord>,
-): void {
-  if (removed === 'others') records.clear();
-  else for (const name of removed) records.delete(name);
-  for (const [name, targets] of put) records.set(name, targets);
 }
 
 /** Sorted by name: runtimes connect the networks of a container in any order, and all its replicas must get the same answers. */

@@ -14,7 +14,9 @@ import {
   nftCommit,
   tablesOf,
   type Libc,
+  type Request,
 } from '@skein/netlink';
+import { guardChains } from './engine-guard';
 import { resolverPort } from './resolver';
 
 export const engineResolver = '127.0.0.11';
@@ -53,8 +55,14 @@ const protocols = [
   { number: 17, checksumOffset: 6 },
 ];
 
+export interface QueryRedirect {
+  /** Lets only queries with this mark reach Docker's resolver. Undefined: all. Throws if it fails. */
+  guardEngine(mark: number | undefined): void;
+  remove(): void;
+}
+
 /**
- * Adds these rules to a Docker container. Returns what removes them, or throws.
+ * Adds these rules to a Docker container, or throws.
  *
  *   ip saddr != 127.0.83.107 ip daddr 127.0.0.11 th dport 53  ct zone set 21323, dnat to :61053
  *   ip saddr 127.0.0.11 th sport 61053                        ct zone set 21323
@@ -62,7 +70,7 @@ const protocols = [
  * In their own zone they also apply to a socket that a program has used for long, as nginx does. If
  * this process dies, the kernel deletes them, and Docker answers such a socket again at once.
  */
-export function redirectQueries(libc: Libc, netns: string): () => void {
+export function redirectQueries(libc: Libc, netns: string): QueryRedirect {
   const isClient = nft.matchField(source.address, nft.bytesOfAddress(exemptSource), '!=');
   const queries = protocols.map(({ number }) => [
     ...isClient,
@@ -80,22 +88,34 @@ export function redirectQueries(libc: Libc, netns: string): () => void {
     natChain('output', queries, redirectedPort),
   ];
   const socket = inNamespace(libc, netns, () => new NetlinkSocket(libc, NETLINK.NETFILTER));
-  try {
-    // Closing waits for the kernel, so another thread does it.
-    if (nftCommit(socket, nft.tableRequests(ownTable, chains, NFT_TABLE_F_OWNER)) === undefined)
-      return () => close(socket.descriptor, () => undefined);
-    // Before Linux 5.12 tables have no owner, and an earlier process may have left one.
-    const removal = nft.tableRemoval(sharedTable);
-    const refusal = nftCommit(socket, [...removal, ...nft.tableRequests(sharedTable, chains)]);
+  const commit = (requests: Request[]): void => {
+    const refusal = nftCommit(socket, requests);
     if (refusal !== undefined) throw new Error(`${refused}: ${refusal.message}`);
-    return () => {
-      nftCommit(socket, removal);
-      close(socket.descriptor, () => undefined);
-    };
+  };
+  const hasOwner =
+    nftCommit(socket, nft.tableRequests(ownTable, chains, NFT_TABLE_F_OWNER)) === undefined;
+  const { family, name } = hasOwner ? ownTable : sharedTable;
+  const guardTable = { family, name: `${name}-guard` };
+  // Before Linux 5.12 tables have no owner, and an earlier process may have left them.
+  const removal = hasOwner ? [] : [sharedTable, guardTable].flatMap(nft.tableRemoval);
+  try {
+    if (!hasOwner) commit([...removal, ...nft.tableRequests(sharedTable, chains)]);
   } catch (thrown) {
     socket.close();
     throw thrown;
   }
+  return {
+    guardEngine: (mark) => {
+      if (mark === undefined) return commit([nft.tableDeletion(guardTable)]);
+      const guard = guardChains(engineResolver, portOf(redirectedPort), mark);
+      commit(nft.tableRequests(guardTable, guard, hasOwner ? NFT_TABLE_F_OWNER : 0));
+    },
+    remove: () => {
+      if (!hasOwner) nftCommit(socket, removal);
+      // Closing waits for the kernel, so another thread does it.
+      close(socket.descriptor, () => undefined);
+    },
+  };
 }
 
 /**

@@ -13,6 +13,7 @@ import type { EngineNames } from './engine-names';
 import { Forwarder, type Via } from './forwarder';
 import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
+import type { QueryRedirect } from './query-redirect';
 import { Resolver, resolverPort, type ResolverOptions } from './resolver';
 import type { Sandbox } from './resolver-protocol';
 import type { Upstream } from './responder';
@@ -28,6 +29,10 @@ export interface SandboxResolverOptions extends ResolverOptions {
   readonly dockerSocket: string | undefined;
   /** Whether the container's own names are known. */
   readonly isNamed: () => boolean;
+  /** Whether rules limit the names that it may look up. */
+  readonly isLimited: () => boolean;
+  /** Returns the mark with which Skein's queries reach Docker's resolver in such a container. */
+  readonly mark: () => number;
   /** Gets the container's namespace, and Docker's resolver there. */
   readonly upstreamsIn: (netns: string, engine: Upstream) => SandboxUpstreams;
   readonly respond: (
@@ -58,6 +63,9 @@ export class SandboxResolver {
   /** Each undoes a step of opening. */
   #closers: (() => void)[] = [];
   #daemonServers: readonly string[] = [];
+  #redirect: QueryRedirect | undefined;
+  /** Set while Docker's resolver is guarded. */
+  #mark: number | undefined;
   #looking: NodeJS.Timeout | undefined;
 
   constructor(sandbox: Sandbox, options: SandboxResolverOptions) {
@@ -69,6 +77,7 @@ export class SandboxResolver {
   update(sandbox: Sandbox, isJoining: boolean): void {
     this.sandbox = sandbox;
     this.#followServers();
+    this.followRules();
     if (isJoining) this.#wait.expectNames();
     clearTimeout(this.#looking);
     const endMs = performance.now() + (isJoining ? joinLimitMs : 0);
@@ -99,6 +108,17 @@ export class SandboxResolver {
     }
   }
 
+  /** Invariant (P10): a container whose lookups are limited cannot ask Docker's resolver itself. */
+  followRules(): void {
+    try {
+      this.#guardEngine();
+    } catch {
+      // Opening it again either works, or reports the fault.
+      this.#undo();
+      this.check();
+    }
+  }
+
   close(): void {
     clearTimeout(this.#looking);
     this.#undo();
@@ -108,6 +128,15 @@ export class SandboxResolver {
     for (const close of this.#closers.splice(0).reverse()) close();
     this.resolver = null;
     this.upstreams = undefined;
+    this.#redirect = undefined;
+    this.#mark = undefined;
+  }
+
+  #guardEngine(): void {
+    if (this.#redirect === undefined) return;
+    const mark = this.#options.isLimited() ? this.#options.mark() : undefined;
+    if (mark !== this.#mark) this.#redirect.guardEngine(mark);
+    this.#mark = mark;
   }
 
   #followServers(): void {
@@ -121,12 +150,12 @@ export class SandboxResolver {
     const namespace = openSync(path, 'r');
     this.#closers.push(() => closeSync(namespace));
     const netns = `/proc/self/fd/${namespace}`;
-    const to = { address: engineResolver, port: resolverPort };
+    const to = () => ({ address: engineResolver, port: resolverPort, mark: this.#mark });
     const engine = new Forwarder({
       servers: () => [engineResolver],
       timeoutMs: engineTimeoutMs,
       endsStreams: true,
-      open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to)),
+      open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to())),
     });
     const upstreams = upstreamsIn(netns, engine);
     this.upstreams = upstreams;
@@ -138,7 +167,10 @@ export class SandboxResolver {
       return respond(message, via, upstreams);
     });
     this.#closers.push(() => resolver.close());
-    this.#closers.push(redirectQueries(libc, netns));
+    const redirect = redirectQueries(libc, netns);
+    this.#closers.push(() => redirect.remove());
+    this.#redirect = redirect;
+    this.#guardEngine();
     this.resolver = resolver;
   }
 }

@@ -218,6 +218,7 @@ const readingRequests = {
     'list-services',
     'policy',
     'reachability',
+    'service-traffic',
     'suggest-policy',
     'ways-out',
     'traffic',

@@ -76,6 +76,8 @@ export type UpkeepResult = z.output<typeof upkeepResultSchema>;
 export const upkeepFiles = {
   list: 'managers.json',
   result: 'upkeep.json',
+  /** Why the host gets no new copy of the backup, as text. */
+  copyFault: 'backup-copy-fault',
   /** While it exists, systemd starts `skein upkeep`. */
   trigger: 'upkeep-wanted',
   /** From `skein join --manager`. */

@@ -55,7 +55,8 @@ export const inspectLinksContract = agentContract('links', {
 
 const wayOutSchema = z.object({
   kind: z.string().meta({
-    description: '`docker_bridge`, `network` for another Skein network, or `link` for any other.',
+    description:
+      '`docker_bridge`, `network` for another Skein network, `rootless_port`, or `link` for any other.',
   }),
   /** Such as `docker_gwbridge`, or the name of the network. */
   through: z.string(),

@@ -8,3 +8,4 @@ export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
 export { ratesBetween, wayKey } from './traffic-rates';
 export { coverageWarnings, verdictText } from './flow-text';
+export { serviceRates, type ServiceRate } from './service-rates';

@@ -80,6 +80,7 @@ export interface GetReplies {
     readonly networks?: string[] | undefined;
   };
   '/v1/traffic': contracts.Traffic;
+  '/v1/traffic/services': contracts.ServiceTraffic;
 }
 
 export interface PostReplies {

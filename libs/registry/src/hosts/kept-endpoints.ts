@@ -11,7 +11,7 @@ import {
 import { address, cidr, contains, withoutPrefix } from '@skein/ip';
 import type { Messenger, RequestContext } from '@skein/messaging';
 import { hostnameLabel, isOneOff, oneOffLabel, placementOf } from '@skein/share';
-import { projectLabel, stackLabel, userLabel } from '@skein/share';
+import { projectLabel, runtimePortsLabel, stackLabel, userLabel } from '@skein/share';
 import type { SendCommand } from '../network-commands';
 import type { EndpointEntry } from '../state/entries';
 import type { FreshView } from '../state/fresh-view';
@@ -22,7 +22,14 @@ const releaseTimeoutMs = 4_000;
 /** For how many revisions a command waits until released addresses are free. */
 const maxWaits = 100;
 
-const keptLabels = [projectLabel, stackLabel, oneOffLabel, hostnameLabel, userLabel];
+const keptLabels = [
+  projectLabel,
+  stackLabel,
+  oneOffLabel,
+  hostnameLabel,
+  userLabel,
+  runtimePortsLabel,
+];
 
 /** Whether hosts may start containers of this network again without a manager. */
 export function isResumable(network: NetworkRecord | undefined): boolean {

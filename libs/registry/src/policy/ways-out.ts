@@ -13,7 +13,7 @@ import {
 } from '@skein/contracts';
 import { dockerBridge } from '@skein/dataplane';
 import type { RequestContext } from '@skein/messaging';
-import { containerNameOf } from '@skein/share';
+import { containerNameOf, rootlessPortsLabel } from '@skein/share';
 import type { Needs } from '../needs';
 import type { EndpointEntry, NetworkEntry } from '../state/entries';
 import { egressBypasses } from './egress-bypasses';
@@ -84,8 +84,8 @@ export class WaysOut {
   ): WayOut[] {
     const groups = new Map<string, { way: Way; users: Set<EndpointEntry> }>();
     for (const endpoint of endpoints) {
-      for (const link of inspections.get(endpoint.id)?.links ?? []) {
-        const way = this.#wayOf(network, link);
+      const links = inspections.get(endpoint.id)?.links ?? [];
+      for (const way of [...links.map((link) => this.#wayOf(network, link)), portsOf(endpoint)]) {
         if (way === undefined) continue;
         const key = `${way.kind} ${way.through}`;
         const users = groups.get(key)?.users ?? new Set<EndpointEntry>();
@@ -135,6 +135,12 @@ export class WaysOut {
 
 export function isRunning(endpoint: Pick<EndpointEntry, 'sandbox' | 'unready'>): boolean {
   return endpoint.sandbox !== undefined && endpoint.unready !== 'stopped';
+}
+
+function portsOf({ labels }: EndpointEntry): Way | undefined {
+  const advice =
+    'the ports of -p, which a rootless Podman serves itself. Use the label skein.publish instead';
+  return labels[rootlessPortsLabel] ? { kind: 'rootless_port', through: '-p', advice } : undefined;
 }
 
 function throughDockerBridge({ name, confined, internal, outbound, policy }: NetworkEntry): Way {

@@ -8,6 +8,7 @@ import {
   dependenciesOf,
   dockerNetworkLabel,
   faultsOfLabels,
+  formatPort,
   ignoredOptionWarnings,
   localPortsLabel,
   projectOf,
@@ -40,6 +41,7 @@ export function containerProblems(state: EntryState, network: NetworkEntry): Rai
     ...sharedHostnames(onUpHosts).map((values) => raise('hostname_twice', subject, values)),
     ...endpoints.flatMap((endpoint) => labelProblems(state, network, endpoint)),
     ...mappedPortProblems(state, network, endpoints),
+    ...stoppedPortProblems(state, network, endpoints),
     ...placementProblems(state, network),
     ...onUpHosts
       .filter(({ unready, service }) => unready === 'paused' && service === undefined)
@@ -86,6 +88,26 @@ function mappedPortProblems(
   const flags = network.outbound ? '--confined' : '--confined --outbound';
   const names = listed(mapping.map(containerNameOf), maxNames);
   return [raise('second_address', ofNetwork(network.name), { names, flags })];
+}
+
+/** Finds the services with `-p` that have only a stopped container left on a host. */
+function stoppedPortProblems(
+  state: EntryState,
+  network: NetworkEntry,
+  running: readonly EndpointEntry[],
+): RaisedProblem[] {
+  const keyOf = (endpoint: EndpointEntry): string => `${serviceNameOf(endpoint)} ${endpoint.host}`;
+  const served = new Set(running.map(keyOf));
+  const stopped = [...state.keptOf(network.id).values()].filter(
+    (kept) =>
+      kept.service !== undefined && kept.labels[runtimePortsLabel] && !served.has(keyOf(kept)),
+  );
+  return [...new Map(stopped.map((kept) => [keyOf(kept), kept])).values()].map((kept) =>
+    raise('port_without_backend', subjectOf(network.name, kept), {
+      ports: listed(runtimePortsOf(kept.labels).map(formatPort)),
+      stopped: `. The container ${placeOf(state, kept)} is stopped`,
+    }),
+  );
 }
 
 function closedPortProblems(

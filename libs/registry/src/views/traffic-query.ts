@@ -1,6 +1,12 @@
-// Traffic between hosts, requested from the agents of all hosts that are up.
+// Traffic between hosts and of services, requested from the agents of the hosts that are up.
 
-import { agentTrafficContract, type Traffic } from '@skein/contracts';
+import {
+  agentServiceTrafficContract,
+  agentTrafficContract,
+  busiestServices,
+  type ServiceTraffic,
+  type Traffic,
+} from '@skein/contracts';
 import type { RequestContext } from '@skein/messaging';
 import type { Time } from '@skein/basics';
 import type { Needs } from '../needs';
@@ -10,32 +16,49 @@ export interface TrafficQueryOptions extends Needs<'view' | 'messenger'> {
 }
 
 /** Hosts that do not answer in this time are listed as silent. */
-const agentTimeoutMs = 1_500;
+const timeoutMs = 1_500;
 
 export class TrafficQuery {
   constructor(private readonly options: TrafficQueryOptions) {}
 
   async traffic({ requestId }: RequestContext): Promise<Traffic> {
-    const { state, revision } = this.options.view;
-    const asked = [...state.hosts()].filter(
-      (host) => host.state === 'up' && state.networksOf(host.id).size > 0,
-    );
-    const silent: string[] = [];
-    const ways = await Promise.all(
-      asked.map(async ({ id }) => {
-        const found = await this.#ask(id, requestId).catch(() => null);
-        if (found === null) silent.push(id);
-        return found ?? [];
-      }),
-    );
-    return { revision, silent: silent.sort(), ways: ways.flat() };
+    const { view, messenger, time } = this.options;
+    const { revision } = view;
+    const { items: ways, silent } = await this.#askHosts(undefined, async (to) => {
+      const options = { instance: to, timeoutMs, requestId };
+      const { from } = await messenger.request(agentTrafficContract, {}, options);
+      const at = time.monotonicMs();
+      return from.map(({ host, ...counted }) => ({ from: host, to, at, ...counted }));
+    });
+    return { revision, silent, ways };
   }
 
-  async #ask(to: string, requestId: string): Promise<Traffic['ways']> {
-    const { messenger, time } = this.options;
-    const options = { instance: to, timeoutMs: agentTimeoutMs, requestId };
-    const { from } = await messenger.request(agentTrafficContract, {}, options);
-    const at = time.monotonicMs();
-    return from.map(({ host, ...counted }) => ({ from: host, to, at, ...counted }));
+  async ofServices(
+    reference: string | undefined,
+    context: RequestContext,
+  ): Promise<ServiceTraffic> {
+    const { view, messenger, time } = this.options;
+    const network =
+      reference === undefined ? undefined : await view.findNetwork(reference, context.deadline);
+    const request = { networkId: network?.id };
+    const { items, silent } = await this.#askHosts(network?.id, async (host) => {
+      const options = { instance: host, timeoutMs, requestId: context.requestId };
+      const { services } = await messenger.request(agentServiceTrafficContract, request, options);
+      const at = time.monotonicMs();
+      return services.map((bytes) => ({ ...bytes, host, at }));
+    });
+    return { services: busiestServices(items), silent };
+  }
+
+  /** Asks the hosts with endpoints in this network, or in any. */
+  async #askHosts<Item>(networkId: string | undefined, ask: (host: string) => Promise<Item[]>) {
+    const { state } = this.options.view;
+    const asked = [...state.hosts()].filter((host) => {
+      const networks = state.networksOf(host.id);
+      return host.state === 'up' && (networkId ? networks.has(networkId) : networks.size > 0);
+    });
+    const answers = await Promise.all(asked.map(({ id }) => ask(id).catch(() => null)));
+    const silent = asked.filter((_, at) => answers[at] === null).map(({ id }) => id);
+    return { items: answers.flatMap((items) => items ?? []), silent: silent.sort() };
   }
 }

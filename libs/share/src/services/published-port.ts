@@ -31,6 +31,8 @@ export type PublishedPort = z.output<typeof publishedPortSchema>;
 export const runtimePortsLabel = 'skein.ports';
 /** And in this one those of them that only its host can reach, as in `53,8080`. */
 export const localPortsLabel = 'skein.local-ports';
+/** In place of both, for the ports that a rootless Podman serves itself, past all rules. */
+export const rootlessPortsLabel = 'skein.rootless-ports';
 
 export function runtimePortsOf(labels: Readonly<Record<string, string>> = {}): PublishedPort[] {
   const listed = (labels[runtimePortsLabel] ?? '').matchAll(/(\d+):(\d+)\/(tcp|udp)/g);

@@ -7,7 +7,7 @@ import { allowAddressLabel, parseAllowedList } from '../overlay/allowed-addresse
 import { ignoredOptionsLabel } from './ignored-options';
 import { parseServiceCheck } from './service-check';
 import type { ServiceOptions } from './service-options';
-import { localPortsLabel, runtimePortsLabel } from './published-port';
+import { localPortsLabel, rootlessPortsLabel, runtimePortsLabel } from './published-port';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -64,6 +64,7 @@ const otherLabels = new Map<string, (value: string) => unknown>([
 const ofAgent = [
   runtimePortsLabel,
   localPortsLabel,
+  rootlessPortsLabel,
   ignoredOptionsLabel,
   hostnameLabel,
   userLabel,

@@ -1,6 +1,6 @@
 // The ports that a container asks its runtime to publish, as a label of its endpoints.
 
-import { localPortsLabel, runtimePortsLabel } from '@skein/share';
+import { localPortsLabel, rootlessPortsLabel, runtimePortsLabel } from '@skein/share';
 import * as z from 'zod';
 
 export interface PublishedPort {
@@ -34,7 +34,7 @@ export const inspectedPortsSchema = z
 const maxPorts = 60;
 
 /** For example `53:53/udp,8080:80/tcp`. A list that is too long ends with `...`. No label if there are no ports. */
-export function portLabels(ports: readonly PublishedPort[]): Record<string, string> {
+export function portLabels(ports: readonly PublishedPort[], user?: string): Record<string, string> {
   const texts = ports
     .toSorted((one, other) => one.hostPort - other.hostPort)
     .map(({ hostPort, containerPort, protocol }) => `${hostPort}:${containerPort}/${protocol}`);
@@ -42,6 +42,7 @@ export function portLabels(ports: readonly PublishedPort[]): Record<string, stri
   const unique = [...new Set(texts)];
   if (unique.length === 0) return {};
   const shown = unique.length > maxPorts ? [...unique.slice(0, maxPorts), '...'] : unique;
+  if (user !== undefined) return { [rootlessPortsLabel]: shown.join(',').toLowerCase() };
   const open = ports.filter(({ hostAddress = '' }) => !/^(127\.|::1$)/.test(hostAddress));
   const local = ports.filter((one) => open.every(({ hostPort }) => hostPort !== one.hostPort));
   const numbers = [...new Set(local.map(({ hostPort }) => hostPort))].slice(0, maxPorts).join();

@@ -221,6 +221,12 @@ export function readContainer(
   };
 }
 
+/** Returns the ranges of the host's ports in the options `-p` of a call. */
+export function hostPortRanges(text: string): { first: number; count: number }[] {
+  const mappings = parsed(containerSchema, text).port_mappings ?? [];
+  return mappings.map(({ host_port: first, range: count }) => ({ first, count }));
+}
+
 function portsOf(ports: z.output<typeof portsSchema>): PublishedPort[] {
   return ports.protocol.split(',').flatMap((protocol) =>
     Array.from({ length: ports.range }, (_, at) => ({

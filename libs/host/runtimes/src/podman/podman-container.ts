@@ -145,8 +145,7 @@ export function containerOf(inspection: Inspection, facts: InspectedFacts): Podm
     hostname: isChosen ? confinement.name(hostname) : undefined,
     env: config.Env ?? [],
     mounts: inspection.Mounts,
-    // A rootless Podman serves the ports of `-p` itself.
-    ports: confinement.user === undefined ? published : [],
+    ports: published,
     exposedPorts: Object.keys({ ...ports, ...config.ExposedPorts }),
     nameServers: hostConfig.Dns ?? [],
     dependencies: (inspection.Dependencies ?? []).map((id) => confinement.name(id)),

@@ -20,6 +20,7 @@ type Labels = Readonly<Record<string, string>>;
 /** With the domain, a name stays within the limit of DNS. */
 const maxNameLength = 200;
 const maxLabelLength = 63;
+const askRoot = 'ask root to run `skein rootless allow USER --port PORT`';
 const serviceLabel = `${composeLabelPrefix}service`;
 /** These labels of Skein concern only the container's own service. */
 const harmlessLabels: ReadonlySet<string> = new Set([
@@ -67,15 +68,24 @@ export function confinedAliases(
     .map((alias) => (alias === given && service ? service : fullName(alias, admission)));
 }
 
+export function permitsPorts(
+  { ports }: Pick<Admission, 'ports'>,
+  first: number,
+  count: number,
+): boolean {
+  return new Set(ports.filter((own) => own >= first && own < first + count)).size === count;
+}
+
+export function refusedPortText(network: string, port: number): string {
+  return `The clients of -p would get past the policy deny of ${network}. Leave out -p for port ${port}, or ${askRoot}`;
+}
+
 function refusalOf([key, value]: [string, string], { user, ports }: Admission): string | undefined {
   if (harmlessLabels.has(key)) return undefined;
   if (key !== publishLabel) return `The label ${key} is not for rootless containers: remove it`;
   const asked = tryOr(() => parsePorts(value), undefined);
-  const isPermitted = asked?.every(({ port, count = 1 }) => {
-    const permitted = new Set(ports.filter((own) => own >= port && own < port + count));
-    return permitted.size === count;
-  });
+  const isPermitted = asked?.every(({ port, count = 1 }) => permitsPorts({ ports }, port, count));
   if (isPermitted) return undefined;
   const which = ports.length === 0 ? 'no port' : `only the ports ${ports.join(', ')}`;
-  return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ask root to run \`skein rootless allow USER --port PORT\``;
+  return `The label ${key} is refused: ${user} may publish ${which}. Use -p, or ${askRoot}`;
 }

@@ -124,6 +124,18 @@ it('asks the cluster nothing for a user or a network without a permission', asyn
   expect(sent).toEqual([]);
 });
 
+it('refuses -p under the policy deny, unless root has permitted the port', async () => {
+  Object.assign(web, { policy: 'deny' });
+  using _ = { [Symbol.dispose]: () => void Reflect.deleteProperty(web, 'policy') };
+  const ports = [{ host_port: 8_080, container_port: 80, protocol: 'tcp' }];
+  const start = () => call('setup', container({}, { port_mappings: ports }));
+  expect(await start()).toContain('would get past the policy deny of web');
+  expect(sent).toEqual([]);
+  await admit([{ ...alice, ports: [8_080] }]);
+  await start();
+  expect(sent[0]).toMatchObject({ name: 'app.user-alice' });
+});
+
 it('refuses a namespace that the caller does not own', async () => {
   kernel.netns = undefined;
   expect(await call('setup', container())).toContain('is not yours');

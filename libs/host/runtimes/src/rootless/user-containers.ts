@@ -22,11 +22,17 @@ import type { Labels } from '../containers/container';
 import { endpointNames } from '../containers/container-names';
 import { causeOfCode } from '../containers/starts/start-plan';
 import type { Needs } from '../needs';
-import { existingNetwork, readContainer, statusOf } from '../podman/netavark-call';
+import { existingNetwork, hostPortRanges, readContainer, statusOf } from '../podman/netavark-call';
 import { PodmanLink } from '../podman/podman-link';
 import { podmanId } from '../podman/start-errors';
 import { notAdmitted, type Caller } from './call-socket';
-import { confinedAliases, confinedLabels, fullName } from './confinement';
+import {
+  confinedAliases,
+  confinedLabels,
+  fullName,
+  permitsPorts,
+  refusedPortText,
+} from './confinement';
 import type { RootlessCall } from './protocol';
 import { aliasesPerContainer, containerLimit, maxListed } from './user-limits';
 import { ReadBudget, RequestBudget } from './user-limits';
@@ -179,13 +185,14 @@ export class UserContainers implements Caller {
 
   async #attachPermitted(
     given: InterfaceSpec,
-    { id, isRepeated }: RootlessCall,
+    { id, isRepeated, input }: RootlessCall,
     socket: Socket,
   ): Promise<object> {
     const { endpoints, sandboxes } = this.options;
     const isWanted = (): boolean =>
       !socket.destroyed && this.admission.networks.includes(given.network);
     await endpoints.cluster.demandConnected();
+    await this.#demandPermittedPorts(given.network, input);
     const checked = await this.#checked(given);
     if (!isWanted()) throw new SkeinError('forbidden', notAdmitted);
     const netns = sandboxes.mountCallers(socket);
@@ -205,6 +212,17 @@ export class UserContainers implements Caller {
     } finally {
       this.attaching = undefined;
     }
+  }
+
+  /** Podman serves the ports of `-p` inside the container, where no rule sees their clients. */
+  async #demandPermittedPorts(name: string, input: string): Promise<void> {
+    const unpermitted = hostPortRanges(input).find(
+      ({ first, count }) => !permitsPorts(this.admission, first, count),
+    );
+    if (unpermitted === undefined) return;
+    const { policy } = this.options.endpoints.network(name) ?? (await this.#find(name));
+    if (policy === 'deny')
+      throw new SkeinError('forbidden', refusedPortText(name, unpermitted.first));
   }
 
   /** Returns the interface as the user may have it, or throws the reason why the user may not. */

@@ -188,6 +188,12 @@ export const catalog = {
     'Bytes that the fast path has forwarded since the agent started.',
     ['network'],
   ),
+  serviceBytes: gauge(
+    'skein_service_bytes',
+    ['host-agent'],
+    'Bytes that the containers of a service on this host have sent and received. Use `rate()`.',
+    ['network', 'project', 'name', 'direction'],
+  ),
   policyRefusals: gauge(
     'skein_policy_refusals',
     ['host-agent'],

@@ -75,7 +75,7 @@ function labelsOf(container: Container): Record<string, string> {
   const { labels } = pod
     ? endpointNames({ name: '', labels: Object.fromEntries(ofAll) }).names
     : container.names;
-  return { ...labels, ...hostnameLabels(hostname), ...portLabels(ports) };
+  return { ...labels, ...hostnameLabels(hostname), ...portLabels(ports, container.user) };
 }
 
 function withMembers(container: Container): Container[] {
