@@ -1,14 +1,6 @@
 // The page: asks for a token if it has none, then shows the view that the URL names.
 
-import {
-  lazy,
-  Suspense,
-  useCallback,
-  useEffect,
-  useState,
-  useSyncExternalStore,
-  type ComponentType,
-} from 'react';
+import { lazy, Suspense, useCallback, useEffect, useState, type ComponentType } from 'react';
 import { GatewayClient } from '@skein/gateway-client';
 import { Frame, type ViewEntry } from './frame';
 import { Live } from './gateway/live';
@@ -19,11 +11,14 @@ import {
   AddressesIcon,
   FlowsIcon,
   HostsIcon,
+  ProjectsIcon,
   RaftIcon,
   ServicesIcon,
   TimelineIcon,
   TopologyIcon,
 } from './components/icons';
+import { followHash, usePlace } from './components/place';
+import { WithoutData } from './components/without-data';
 import { SignIn } from './session/sign-in';
 import { forgetToken, keepToken, loadToken, tokenFault } from './session/token';
 
@@ -34,6 +29,13 @@ interface View extends ViewEntry {
 }
 
 const views: readonly View[] = [
+  {
+    path: 'projects',
+    title: 'Projects',
+    searchHint: 'Project, service or host',
+    Icon: ProjectsIcon,
+    Component: lazy(() => import('./views/projects/projects-view')),
+  },
   {
     path: 'topology',
     title: 'Topology',
@@ -51,7 +53,7 @@ const views: readonly View[] = [
   {
     path: 'flows',
     title: 'Flows',
-    searchHint: 'Name, port or verdict',
+    searchHint: 'Name, port, rule or verdict',
     Icon: FlowsIcon,
     Component: lazy(() => import('./views/flows/flows-view')),
   },
@@ -86,12 +88,6 @@ const views: readonly View[] = [
     Component: lazy(() => import('./views/timeline/timeline-view')),
   },
 ];
-const firstView = views[0] as View;
-
-function viewOf(shown: readonly View[], hash: string): View {
-  const path = hash.replace(/^#\/?/, '').split('?')[0];
-  return shown.find((view) => view.path === path) ?? firstView;
-}
 
 export function App() {
   const [token, setToken] = useState(loadToken);
@@ -107,6 +103,19 @@ export function App() {
     live.start();
     return () => live.close();
   }, [token, fault]);
+
+  // A link with a token may be opened in a tab that shows the page already.
+  useEffect(
+    () =>
+      followHash(() => {
+        const next = loadToken();
+        if (next === token) return;
+        setRefusal(undefined);
+        setSource(undefined);
+        setToken(next);
+      }),
+    [token],
+  );
 
   const enter = useCallback((given: string) => {
     keepToken(given);
@@ -131,24 +140,20 @@ export function App() {
 }
 
 function Shown({ onLeave }: { readonly onLeave: (why?: string) => void }) {
-  const { isLoaded, ownNetworks } = useLive();
+  const { isLoaded, ownNetworks, world, raft } = useLive();
   const shown = views.filter(({ isOfCluster }) => !isOfCluster || ownNetworks === undefined);
-  const view = viewOf(
-    shown,
-    useSyncExternalStore(followHash, () => window.location.hash),
-  );
+  const [firstPath, setFirstPath] = useState<string>();
+  if (isLoaded && firstPath === undefined)
+    setFirstPath(world.endpoints.values().some(({ project }) => project) ? 'projects' : 'topology');
+  const named = (path: string | undefined) => shown.find((view) => view.path === path);
+  const view = named(usePlace().path) ?? named(firstPath ?? 'topology')!;
   // The managers may answer while the services that list the hosts and networks do not.
-  const hasData = isLoaded || view.path === 'raft';
+  const hasData = view.path === 'raft' ? raft.seenAt > 0 : isLoaded;
   return (
     <Frame views={shown} view={view} onLeave={onLeave}>
       <ErrorBoundary key={view.path}>
-        <Suspense fallback={<Loading />}>{hasData ? <view.Component /> : <Loading />}</Suspense>
+        <Suspense fallback={<Loading />}>{hasData ? <view.Component /> : <WithoutData />}</Suspense>
       </ErrorBoundary>
     </Frame>
   );
-}
-
-function followHash(onChange: () => void): () => void {
-  window.addEventListener('hashchange', onChange);
-  return () => window.removeEventListener('hashchange', onChange);
 }

@@ -1,9 +1,18 @@
 // The frame around each view: navigation, state of the cluster, and connection to the gateway.
 
-import { useEffect, useRef, useState, type ComponentType, type ReactNode } from 'react';
+import {
+  useDeferredValue,
+  useEffect,
+  useMemo,
+  useRef,
+  useState,
+  type ComponentType,
+  type ReactNode,
+} from 'react';
 import { useLive } from './gateway/live-context';
 import { ConnectionMark, outageOf, OutageNotice } from './components/connection';
 import { Mark, MoonIcon, SunIcon } from './components/icons';
+import { usePlace } from './components/place';
 import { ProblemList } from './components/problem-list';
 import { SelectionContext } from './components/selection';
 import { useTheme } from './components/theme';
@@ -25,9 +34,12 @@ export function Frame(props: {
   const { views, view, onLeave } = props;
   const state = useLive();
   const { refusal } = state;
+  const { name } = usePlace();
   const [networkId, chooseNetwork] = useState<string>();
   const [search, setSearch] = useState('');
-  const words = search.toLowerCase().match(/\S+/g) ?? [];
+  // Typing stays quick while a long list is searched.
+  const searched = useDeferredValue(search);
+  const words = useMemo(() => searched.toLowerCase().match(/\S+/g) ?? [], [searched]);
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -37,7 +49,7 @@ export function Frame(props: {
     isFirst.current = false;
     main.current?.scrollTo(0, 0);
     setSearch('');
-  }, [view]);
+  }, [view, name]);
   useEffect(() => {
     if (refusal !== undefined) onLeave(refusal);
   }, [refusal, onLeave]);
@@ -49,6 +61,7 @@ export function Frame(props: {
         {state.isLoaded && <ClusterFacts />}
         <ConnectionMark />
         <ThemeButton />
+        <Account onLeave={onLeave} />
       </header>
       <main className="main" ref={main} tabIndex={-1} aria-label={view.title}>
         <ProblemList />
@@ -77,16 +90,7 @@ export function Frame(props: {
           ))}
         </nav>
         <div className="foot">
-          <a href="/docs">API</a> · <a href="/docs/errors">Errors</a> ·{' '}
-          <a
-            href="#/"
-            onClick={(event) => {
-              event.preventDefault();
-              onLeave();
-            }}
-          >
-            Sign out
-          </a>
+          <a href="/docs">API</a> · <a href="/docs/errors">Errors</a>
         </div>
       </aside>
       <OutageNotice />
@@ -118,10 +122,29 @@ function ClusterFacts() {
           {up} of {world.hosts.size}
         </b>
       </span>
-      <span className="fact spare">
-        revision <b>{Math.max(world.revision, raft.revision)}</b>
-      </span>
     </>
+  );
+}
+
+function Account({ onLeave }: { readonly onLeave: () => void }) {
+  const { tokenName, role } = useLive();
+  return (
+    <span className="account">
+      {tokenName && (
+        <span className="soft" data-testid="account">
+          <b>{tokenName}</b>, {role}
+        </span>
+      )}
+      <a
+        href="#/"
+        onClick={(event) => {
+          event.preventDefault();
+          onLeave();
+        }}
+      >
+        Sign out
+      </a>
+    </span>
   );
 }
 

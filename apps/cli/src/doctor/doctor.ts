@@ -26,7 +26,12 @@ import { contextOf, examineCluster, examined } from './cluster-checks';
 import { checkEngines } from './engine-checks';
 import { failed, findingOf, passed, type Finding } from './finding';
 import { clusterNotes, firewallNotes } from './notes';
-import { probeGateways, probeManagers, quorumFindings } from './quorum-checks';
+import {
+  probeGateways,
+  probeManagers,
+  quorumFindings,
+  silentReplicaFindings,
+} from './quorum-checks';
 import { limitMs } from './time-limits';
 import { checkPackage, checkServices } from './unit-checks';
 
@@ -133,10 +138,12 @@ function withAgent(ofCluster: readonly Finding[], ofAgent: readonly Finding[]): 
 async function examineFromOutside(api: Api): Promise<Finding[]> {
   const { address } = api;
   const context = contextOf(address);
-  const [findings, managers] = await Promise.all([
+  const [findings, managers, ofReplicas] = await Promise.all([
     examineAll(api, usualPlaces),
     context ? probeGateways(address) : [],
+    silentReplicaFindings(api),
   ]);
+  if (ofReplicas.length > 0) return [...ofReplicas, ...findings];
   // A cluster that answers knows its managers better than this machine does.
   if (!context || managers.some(({ gateway }) => gateway === 'ready')) return findings;
   const renewal = (address: string): string => contextRenewal(context, address);

@@ -1,6 +1,7 @@
 // The part of `skein doctor` that asks each manager by itself, so that it can name the missing ones while the cluster cannot answer.
 
 import { SkeinError } from '@skein/errors';
+import { quorumAmong } from '@skein/gateway-client';
 import { hostAndPort, isRemoteWorker, readSetup, relayAccessOf } from '@skein/install';
 import type { HostDescription, Manager } from '@skein/install';
 import { ManagerPorts, openRelay } from '@skein/tcp-relay';
@@ -98,6 +99,21 @@ export function probeGateways({ url, urls = [url], ca }: GatewayAddress): Promis
       return { id: address, address, gateway: await probeGateway(each, ca) };
     }),
   );
+}
+
+/** Names the silent managers if too few answer, as a gateway sees them. */
+export async function silentReplicaFindings(api: Api): Promise<Finding[]> {
+  // The other checks report a gateway that does not answer.
+  const { replicas = [] } = (await api.get('/v1/cluster/replicas').catch(() => undefined)) ?? {};
+  const { silent, count, needed, isLost } = quorumAmong(replicas);
+  if (!isLost) return [];
+  const values = {
+    missing: listed(silent),
+    verb: silent.length === 1 ? 'does' : 'do',
+    needed,
+    count,
+  };
+  return [failed('managers', 'quorum_lost.few', values, { hosts: silent })];
 }
 
 export interface Viewpoint {

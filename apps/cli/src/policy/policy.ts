@@ -2,6 +2,7 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
+import { unmatchedText } from '@skein/gateway-client';
 import { isDeviceKey, policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { downHostAdvice } from '../output/network-hosts';
@@ -123,10 +124,7 @@ function summary(
 }
 
 function notesOf({ network, policy, unmatched, added = [] }: NotedPolicy): string[] {
-  const notes = unmatched.map((key) => {
-    const dotted = /^service=([^,]+\.[a-z]+)$/.exec(key)?.[1];
-    return `${key} matches no endpoint now${dotted ? `; for a domain name, write domain=${dotted}` : ''}`;
-  });
+  const notes = unmatched.map(unmatchedText);
   // Rules that lead to devices count under any policy.
   if (policy !== 'deny' && !(added.length > 0 && added.every(({ to }) => isDeviceKey(to)))) {
     notes.push(

@@ -1,8 +1,7 @@
 // The dialog that tries a connection. It uses the same terms as `skein explain --connect`.
 
 import type { GatewayClient } from '@skein/gateway-client';
-import { shownNameOf } from '@skein/share';
-import type { Endpoint } from '../model/world';
+import { containerName, type Endpoint } from '../model/world';
 import type { Action } from '../components/action-dialog';
 import { StateLine } from '../components/state-mark';
 
@@ -14,7 +13,7 @@ export function tryConnection(client: GatewayClient, source: Endpoint, target: E
       {
         name: 'to',
         label: 'Target',
-        initial: shownNameOf(target),
+        initial: containerName(target),
         hint: 'A container, a service, an address or a domain name.',
       },
       { name: 'port', label: 'TCP port', hint: 'such as 5432' },

@@ -1,5 +1,6 @@
 // The dialogs to create and delete networks. They use the same terms as `skein network`.
 
+import { SkeinError } from '@skein/contracts';
 import type { GatewayClient } from '@skein/gateway-client';
 import { namesText } from '../model/names-text';
 import { isSuspended, type Network, type World } from '../model/world';
@@ -51,24 +52,38 @@ export function deleteNetwork(client: GatewayClient, world: World, network: Netw
   );
   const live = endpoints.filter((endpoint) => !isSuspended(world, endpoint));
   const isForceable = endpoints.length > 0 && live.length === 0;
+  // Invariant (P13): a protection ends only if the operator names it.
+  const protections = [
+    ...(network.policy === 'deny' ? [{ name: 'policy', label: 'End its policy deny' }] : []),
+    ...(network.encrypted ? [{ name: 'encryption', label: 'End its encryption' }] : []),
+  ];
   return {
     title: `Delete network ${network.name}?`,
     verb: 'Delete',
-    fields: isForceable
-      ? [{ name: 'force', label: 'Also delete its endpoints on hosts that are down', isFlag: true }]
-      : [],
+    fields: [
+      ...(isForceable
+        ? [{ name: 'force', label: 'Also delete its endpoints on hosts that are down' }]
+        : []),
+      ...protections,
+    ].map((field) => ({ ...field, isFlag: true })),
     preview: () => (
-      <p>
-        {endpoints.length === 0
-          ? 'It has no endpoints. Its subnets become free.'
-          : `Its endpoints: ${namesText(endpoints.map(({ name }) => name))}. `}
-        {live.length === 0
-          ? null
-          : 'Only a network without endpoints can be deleted: detach them first.'}
-      </p>
+      <>
+        <p>
+          {endpoints.length === 0
+            ? 'It has no endpoints. Its subnets become free.'
+            : `Its endpoints: ${namesText(endpoints.map(({ name }) => name))}. `}
+          {live.length === 0
+            ? null
+            : 'Only a network without endpoints can be deleted: detach them first.'}
+        </p>
+        <p>Its rules are deleted too. A new network of that name has none of its settings.</p>
+      </>
     ),
     progress: () => `deleting ${network.name}`,
-    run: ({ force }) => {
+    run: async ({ force, ...ends }) => {
+      const field = protections.find(({ name }) => ends[name] !== 'yes')?.name;
+      if (field !== undefined)
+        throw new SkeinError('invalid_request', 'Confirm this to delete the network', { field });
       const query = { network: network.id, ...(force === 'yes' ? { force: true } : {}) };
       return client.delete('/v1/networks/{network}', query).then(noResult);
     },

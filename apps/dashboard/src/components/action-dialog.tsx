@@ -33,6 +33,8 @@ export interface Action {
   readonly fields?: readonly Field[];
   /** Describes what the action will do with these values. */
   readonly preview: (values: Values) => ReactNode;
+  /** Asks the cluster what would change. The action can start only when the answer is shown. */
+  readonly dryRun?: (values: Values) => Promise<ReactNode>;
   /** Describes the running action, such as `creating web`. */
   readonly progress: (values: Values) => string;
   /** Resolves with the result to show. If it is undefined, the dialog closes. `key`: the idempotency key. */
@@ -48,6 +50,35 @@ type Phase =
   | { readonly kind: 'done'; readonly result: ReactNode };
 
 const noErrors: FieldErrors = new Map();
+/** A dry run waits for this pause in the typing. */
+const typingPauseMs = 300;
+
+/** Returns the outcome of the dry run for these values, or undefined while it is under way. */
+function useDryRun({ dryRun, fields = [] }: Action, values: Values) {
+  const [outcome, setOutcome] = useState<{
+    values: Values;
+    shown?: ReactNode;
+    errors?: FieldErrors;
+  }>();
+  const names = fields.map(({ name }) => name).join();
+  useEffect(() => {
+    if (dryRun === undefined) return undefined;
+    let isOver = false;
+    const ask = async (): Promise<void> => {
+      const answer = await dryRun(values).then(
+        (shown) => ({ shown }),
+        (thrown: unknown) => ({ errors: errorsByField(SkeinError.from(thrown), names.split(',')) }),
+      );
+      if (!isOver) setOutcome({ values, ...answer });
+    };
+    const timer = window.setTimeout(() => void ask(), typingPauseMs);
+    return () => {
+      isOver = true;
+      window.clearTimeout(timer);
+    };
+  }, [dryRun, names, values]);
+  return outcome?.values === values ? outcome : undefined;
+}
 
 export function ActionDialog(props: { readonly action: Action; readonly onClose: () => void }) {
   const { action, onClose } = props;
@@ -61,19 +92,22 @@ export function ActionDialog(props: { readonly action: Action; readonly onClose:
   const sent = useRef({ values, key: newKey() });
   const id = useId();
   const isRunning = phase.kind === 'running';
-  const errors = phase.kind === 'asking' ? phase.errors : noErrors;
+  const refusals = phase.kind === 'asking' ? phase.errors : noErrors;
+  const tried = useDryRun(action, values);
+  const errors = tried?.errors ?? refusals;
+  const isBlocked = isRunning || (action.dryRun !== undefined && (!tried || 'errors' in tried));
 
   useEffect(() => {
     if (dialog.current?.open === false) dialog.current.showModal();
   }, []);
   useEffect(() => {
     const wrong = dialog.current?.querySelector<HTMLElement>('[aria-invalid=true]');
-    if (errors.size > 0) wrong?.focus();
-  }, [errors]);
+    if (refusals.size > 0) wrong?.focus();
+  }, [refusals]);
 
   const submit = async (event: FormEvent) => {
     event.preventDefault();
-    if (isRunning) return;
+    if (isBlocked) return;
     if (sent.current.values !== values) sent.current = { values, key: newKey() };
     setPhase({ kind: 'running' });
     try {
@@ -111,6 +145,11 @@ export function ActionDialog(props: { readonly action: Action; readonly onClose:
             />
           ))}
           <div className="preview">{preview(values)}</div>
+          {action.dryRun && (
+            <div className="preview" aria-live="polite">
+              {tried ? tried.shown : <p className="running">Checking the recent flows…</p>}
+            </div>
+          )}
           <p role="alert">
             {errors.has('') ? <StateMark tone="bad">{errors.get('')}</StateMark> : null}
           </p>
@@ -121,7 +160,7 @@ export function ActionDialog(props: { readonly action: Action; readonly onClose:
             <button type="button" className="plain" onClick={close}>
               {isRunning ? 'Close' : 'Cancel'}
             </button>
-            <button type="submit" className="strong" aria-disabled={isRunning}>
+            <button type="submit" className="strong" aria-disabled={isBlocked}>
               {verb}
             </button>
           </div>

@@ -1,28 +1,38 @@
 // Says whether the page shows the cluster as it is now, and otherwise why not.
 
-import { GatewayUnreachable } from '@skein/gateway-client';
+import { GatewayUnreachable, quorumAmong } from '@skein/gateway-client';
 import type { LiveState } from '../gateway/live';
 import { useLive, useSource } from '../gateway/live-context';
+import { namesText } from '../model/names-text';
 import { StateMark } from './state-mark';
 import { durationText, useNow } from './time';
 
+/** An election takes a second or two. Until this time it is no reason for an alarm. */
+const longElectionMs = 6_000;
+
 /** Returns why the data may be old, or undefined if it is current. */
-export function outageOf({ failures, raft }: LiveState) {
-  const [oldest] = failures;
+export function outageOf({ failures, raft, replicas }: LiveState) {
+  const isLong = (from: number): boolean => Date.now() - from >= longElectionMs;
+  const oldest = failures.find(({ error, since }) => error.code !== 'no_leader' || isLong(since));
   const since = Math.min(oldest?.since ?? Infinity, raft.leaderlessSince ?? Infinity);
   if (failures.some(({ error }) => error instanceof GatewayUnreachable)) {
     const advice = 'Check your connection, or open the page of another manager.';
     return { since, title: 'Gateway unreachable', advice };
   }
-  if (raft.leaderlessSince !== null) {
-    const advice = (
+  const { silent, answering, isLost } = quorumAmong(replicas);
+  if (raft.leaderlessSince !== null && (isLost || isLong(raft.leaderlessSince))) {
+    const advice = isLost ? (
       <>
-        The gateway reaches no majority of the managers, or they are electing a leader. If this
-        lasts, run <code>skein doctor</code> on a manager, and start those that are missing. If they
-        are lost for good, see <code>skein cluster recover --help</code>.
+        Silent: {namesText(silent)}. Answering: {namesText(answering)}. Run{' '}
+        <code>skein doctor</code> on a manager, and start those that are missing. If they are lost
+        for good, see <code>skein cluster recover --help</code>.
+      </>
+    ) : (
+      <>
+        The gateway reaches no leader of the managers. Run <code>skein doctor</code> on a manager.
       </>
     );
-    return { since, title: 'No quorum', advice };
+    return { since, title: isLost ? 'No quorum' : 'No leader', advice };
   }
   return oldest && { since, title: 'A request has failed', advice: `${oldest.error.message}.` };
 }
@@ -33,10 +43,12 @@ export function ConnectionMark() {
     <span className="connection state" role="status">
       {outageOf(state) ? (
         <StateMark tone="bad">Not live</StateMark>
-      ) : state.isLoaded && state.raft.leaderId !== null ? (
+      ) : state.isLoaded && (state.raft.leaderId !== null || state.ownNetworks) ? (
         <StateMark tone="good">Live</StateMark>
       ) : (
-        <StateMark tone="idle">Connecting</StateMark>
+        <StateMark tone="idle">
+          {state.raft.leaderlessSince ? 'Electing a leader' : 'Connecting'}
+        </StateMark>
       )}
     </span>
   );

@@ -14,7 +14,7 @@ export function FoundRows<Item>(props: {
 }) {
   const { items, textsOf, children } = props;
   const [rows, setRows] = useState(firstRows);
-  const found = useFound(items, (item) => textsOf(item).join(' '));
+  const found = useFound(items, textsOf);
   return (
     <>
       <p className="soft">

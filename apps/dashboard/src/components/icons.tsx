@@ -20,6 +20,13 @@ function Icon({ children, size = 19 }: { readonly children: ReactNode; readonly 
   );
 }
 
+export const ProjectsIcon = () => (
+  <Icon>
+    <path d="M12 3 3.5 7.5 12 12l8.5-4.5Z" />
+    <path d="M3.5 12 12 16.5l8.5-4.5M3.5 16.5 12 21l8.5-4.5" />
+  </Icon>
+);
+
 export const TopologyIcon = () => (
   <Icon>
     <circle cx="12" cy="5" r="2.6" />

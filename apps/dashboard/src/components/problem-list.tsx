@@ -3,19 +3,14 @@
 
 import type { Problem, RemedyStep } from '@skein/contracts';
 import { keyOf, kindOf } from '@skein/problems';
-import { usePolled, type Poll } from '../gateway/use-polled';
+import { useLive } from '../gateway/live-context';
 import { StateMark } from './state-mark';
 import { agoText, useNow } from './time';
-
-const poll: Poll<Problem[]> = {
-  read: async (client) => (await client.ask('/v1/problems', {})).problems,
-  everyMs: () => 3_000,
-};
 
 const toneOf = ({ severity }: Problem) => (severity === 'broken' ? 'bad' : 'warn');
 
 export function ProblemList() {
-  const problems = usePolled('cluster', poll) ?? [];
+  const { problems } = useLive();
   const audible = problems.filter(({ isMuted }) => !isMuted);
   const causes = audible.filter(({ followsFrom }) => followsFrom === undefined);
   const [first] = causes;
@@ -41,7 +36,13 @@ export function ProblemList() {
   );
 }
 
-function Cause({ cause, all }: { readonly cause: Problem; readonly all: readonly Problem[] }) {
+export function Cause({
+  cause,
+  all,
+}: {
+  readonly cause: Problem;
+  readonly all: readonly Problem[];
+}) {
   const now = useNow(10_000);
   const { code, subject, title, detail, remedy = [], since = now } = cause;
   const following = all.filter(

@@ -1,6 +1,7 @@
 // What the user has chosen in the frame: the network, which stays across views, and the search.
 
 import { createContext, useContext } from 'react';
+import { search } from '../model/search';
 
 interface Selection {
   readonly networkId: string | undefined;
@@ -17,12 +18,7 @@ export const SelectionContext = createContext<Selection>({
 
 export const useSelection = (): Selection => useContext(SelectionContext);
 
-/** Returns the items whose text contains each word of the search. */
-export function useFound<Item>(items: readonly Item[], textOf: (item: Item) => string) {
-  const { words } = useSelection();
-  if (words.length === 0) return items;
-  return items.filter((item) => {
-    const text = textOf(item).toLowerCase();
-    return words.every((word) => text.includes(word));
-  });
+/** Returns the items that the search finds in their texts, with exact matches first. */
+export function useFound<Item>(items: readonly Item[], textsOf: (item: Item) => readonly string[]) {
+  return search(items, useSelection().words, textsOf);
 }

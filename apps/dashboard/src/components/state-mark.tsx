@@ -1,8 +1,9 @@
 // Shows a state by shape, colour and text, so that none of these is required to recognize it.
 
 import type { ReactNode } from 'react';
+import type { Health } from '../model/health';
 
-export type Tone = 'good' | 'warn' | 'bad' | 'idle';
+export type Tone = Health['tone'];
 
 /** Full disc, triangle, cross, ring. */
 const shapes: Record<Tone, ReactNode> = {
@@ -36,5 +37,13 @@ export function StateLine({ role, ...state }: StateProps & { readonly role?: 'al
     <p role={role}>
       <StateMark {...state} />
     </p>
+  );
+}
+
+export function HealthMark({ tone, text, reason }: Health) {
+  return (
+    <span title={reason}>
+      <StateMark tone={tone}>{text}</StateMark>
+    </span>
   );
 }

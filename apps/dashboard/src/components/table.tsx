@@ -52,7 +52,7 @@ export function ListTable<Row>(props: ListProps<Row>) {
   const { rows, keyOf, columns, buttons, keyAttribute, ...frame } = props;
   const [first, ...others] = columns;
   return (
-    <Table {...frame}>
+    <Table {...frame} className={`list ${frame.className ?? ''}`}>
       <thead>
         <tr>
           {columns.map(({ title, look }) => (
@@ -72,11 +72,11 @@ export function ListTable<Row>(props: ListProps<Row>) {
           <tr key={keyOf(row)} {...(keyAttribute && { [keyAttribute]: keyOf(row) })}>
             <th scope="row">{first?.cell(row)}</th>
             {others.map(({ title, cell, look, tooltip }) => (
-              <td key={title} className={look} title={tooltip}>
+              <td key={title} className={look} title={tooltip} data-title={title}>
                 {cell(row) ?? '–'}
               </td>
             ))}
-            {buttons && <td className="number">{buttons(row)}</td>}
+            {buttons && <td className="number buttons">{buttons(row)}</td>}
           </tr>
         ))}
       </tbody>

@@ -5,6 +5,8 @@ import {
   isDenied,
   SkeinError,
   type HistoryEvent,
+  type Problem,
+  type ReplicaAnswer,
   type ReplyOf,
   type reachabilityContract,
   type Role,
@@ -42,7 +44,11 @@ export interface LiveState {
   readonly world: World;
   readonly raft: Raft;
   readonly reachability: Reachability | undefined;
-  /** Role of the page's token; undefined until it is known. */
+  /** The managers as they have answered by themselves. Asked while no leader answers. */
+  readonly replicas: readonly ReplicaAnswer[];
+  readonly problems: readonly Problem[];
+  /** The name and the role of the page's token; undefined until they are known. */
+  readonly tokenName?: string | undefined;
   readonly role: Role | undefined;
   /** The only networks that the page's token has. Undefined: the whole cluster, or not known yet. */
   readonly ownNetworks?: readonly string[] | undefined;
@@ -56,9 +62,15 @@ export type Interest = 'raft' | 'hosts';
 const maxHeard = 500;
 /** Timeout of polled requests. */
 const limitMs = 10_000;
-const restMs = { world: 500, cluster: 2_000, raft: 700, hosts: 2_500, role: 2_000, details: 1_500 };
-/** A runtime reports the names of a container after the attach, and no event follows. They are polled for this long. */
-const detailsForMs = 10_000;
+const restMs = {
+  world: 500,
+  cluster: 2_000,
+  raft: 700,
+  hosts: 2_500,
+  role: 2_000,
+  details: 1_500,
+  problems: 3_000,
+};
 
 export class Live {
   readonly #listeners = new Set<() => void>();
@@ -74,12 +86,17 @@ export class Live {
     ),
     hosts: this.#repeatEvery(() => this.#askHosts(), restMs.hosts),
     role: this.#repeatEvery(() => this.#askRole(), restMs.role),
-    details: this.#repeatEvery(() => this.#askDetails(), restMs.details),
+    // The interval grows with the list, so that an open page costs the cluster little.
+    details: this.repeat(
+      () => this.#askDetails(),
+      () => restMs.details + this.#state.world.endpoints.size,
+    ),
+    problems: this.#repeatEvery(() => this.#askProblems(), restMs.problems),
   };
   /** By the stream or the repeated request that has failed. */
   readonly #failures = new Map<EventStream | Repeat, Failure>();
-  /** When each network last got an endpoint, or another container in one. */
-  readonly #attachedAt = new Map<string, number>();
+  /** The last list of endpoints as text, so that an equal one redraws nothing. */
+  #details = '';
   #state: LiveState = {
     failures: [],
     refusal: undefined,
@@ -87,6 +104,8 @@ export class Live {
     world: emptyWorld,
     raft: emptyRaft,
     reachability: undefined,
+    replicas: [],
+    problems: [],
     role: undefined,
     heard: [],
   };
@@ -142,6 +161,7 @@ export class Live {
 
   /** Reads the snapshot, and later the lists whenever events have made them old. */
   async #askWorld(): Promise<void> {
+    if (this.#state.role === undefined) return;
     if (this.#stream === undefined) return this.#begin();
     if (!this.#needsLists) return;
     this.#needsLists = false;
@@ -163,7 +183,7 @@ export class Live {
   }
 
   async #begin(): Promise<void> {
-    const world = worldOf(await readSnapshot(this.client));
+    const world = worldOf(await readSnapshot(this.client, this.#state.ownNetworks));
     if (this.#closed) return;
     this.#set({ world, isLoaded: true });
     const stream: EventStream = new EventStream(this.client, world.revision, {
@@ -205,9 +225,7 @@ export class Live {
       heard: [...fresh, ...this.#state.heard].slice(0, maxHeard),
     });
     for (const event of events) if (event.type === 'cluster.leader-changed') this.#told(event);
-    for (const { type, body } of events)
-      if (type === 'endpoint.attached' || type === 'endpoint.updated')
-        this.#attachedAt.set(String(body['networkId']), now);
+    if (kept.length > 0) this.#details = '';
     this.#needsLists ||= needsLists(events);
   }
 
@@ -227,20 +245,26 @@ export class Live {
     this.#set({ world, reachability });
   }
 
+  /** No event tells of the service, the health or the faults of an endpoint. */
   async #askDetails(): Promise<void> {
-    for (const network of [...this.#attachedAt.keys()]) {
-      const endpoints = await readEndpoints(this.client, network);
-      this.#set({ world: withDetails(this.#state.world, endpoints) });
-      if (Date.now() - (this.#attachedAt.get(network) ?? 0) > detailsForMs)
-        this.#attachedAt.delete(network);
-    }
+    if (!this.#state.isLoaded) return;
+    const { endpoints } = await readEndpoints(this.client, this.#state.ownNetworks);
+    const text = JSON.stringify(endpoints);
+    if (text !== this.#details) this.#set({ world: withDetails(this.#state.world, endpoints) });
+    this.#details = text;
+  }
+
+  async #askProblems(): Promise<void> {
+    const { problems } = await this.client.ask('/v1/problems', {});
+    if (JSON.stringify(problems) !== JSON.stringify(this.#state.problems)) this.#set({ problems });
   }
 
   /** Polled only until it is known, since the role of a token never changes. */
   async #askRole(): Promise<void> {
-    const { role, networks } = await this.client.ask('/v1/tokens/self', {}, limitMs);
-    this.#set({ role, ownNetworks: networks });
+    const { name, role, networks } = await this.client.ask('/v1/tokens/self', {}, limitMs);
+    this.#set({ tokenName: name, role, ownNetworks: networks });
     this.#repeats.role.close();
+    this.#repeats.world.now();
     this.#repeats.cluster.now();
   }
 
@@ -255,17 +279,14 @@ export class Live {
     const at = Date.now();
     this.#see(status === null ? { kind: 'noLeader', at } : { kind: 'cluster', at, status });
     if (this.#wants('raft') || status === null) await this.#askReplicas();
+    else if (this.#state.replicas.length > 0) this.#set({ replicas: [] });
   }
 
   async #askReplicas(): Promise<void> {
-    await Promise.all(
-      this.#state.raft.managers.map(async ({ id }) => {
-        const status = await this.client
-          .ask('/v1/cluster/replicas/{replica}', { replica: id }, limitMs)
-          .catch(noAnswer);
-        this.#see({ kind: 'replica', at: Date.now(), id, status });
-      }),
-    );
+    const { replicas } = await this.client.ask('/v1/cluster/replicas', {}, limitMs);
+    this.#set({ replicas });
+    for (const { id, status = null } of replicas)
+      this.#see({ kind: 'replica', at: Date.now(), id, status });
   }
 
   #see(observation: RaftObservation): void {

@@ -11,6 +11,8 @@ export interface Failure {
 export class Repeat {
   #timer: number | undefined;
   #isAsking = false;
+  /** `now` was called during a request. */
+  #isDue = false;
   #closed = false;
 
   /** `report` gets the outcome of each request: undefined for a success, and at the close. */
@@ -22,11 +24,13 @@ export class Repeat {
 
   /** Sends the request now, and then at the interval. */
   now(): void {
-    if (this.#closed || this.#isAsking) return;
+    if (this.#closed) return;
+    this.#isDue = this.#isAsking;
+    if (this.#isAsking) return;
     window.clearTimeout(this.#timer);
     void (document.hidden ? Promise.resolve() : this.#askOnce()).then(() => {
       window.clearTimeout(this.#timer);
-      this.#timer = window.setTimeout(() => this.now(), this.everyMs());
+      this.#timer = window.setTimeout(() => this.now(), this.#isDue ? 0 : this.everyMs());
     });
   }
 

@@ -5,7 +5,11 @@ import type { GatewayClient } from '@skein/gateway-client';
 import { useSource } from './live-context';
 
 export interface Poll<Value> {
-  readonly read: (client: GatewayClient, subject: string) => Promise<Value>;
+  readonly read: (
+    client: GatewayClient,
+    subject: string,
+    last: Value | undefined,
+  ) => Promise<Value>;
   /** The interval grows with the list, so that an open page costs the cluster little. */
   readonly everyMs: (last: Value | undefined) => number;
 }
@@ -22,7 +26,7 @@ export function usePolled<Value>(subject: string | undefined, poll: Poll<Value>)
     let value: Value | undefined;
     let isOver = false;
     const ask = async (): Promise<void> => {
-      value = await poll.read(client, subject);
+      value = await poll.read(client, subject, value);
       if (!isOver) setRead({ subject, value });
     };
     const repeat = live.repeat(ask, () => poll.everyMs(value));

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { eventText } from './event-text';
+import { eventText, eventTitle } from './event-text';
 
 const inShop = { networkId: 'n1' };
 const rule = { name: 'web', from: 'any', to: 'service=web' };
@@ -28,8 +28,15 @@ it.each([
   ['record.added', { networkId: 'n2', name: 'db', targets: ['a', 'b'] }, 'db in n2 · a, b'],
   ['host.down', { reason: 'its lease has expired' }, 'subject · its lease has expired'],
   ['token.created', { name: 'ci', role: 'admin' }, 'ci · admin'],
-  ['request.answered', { method: 'POST', path: '/v1/mutes' }, 'subject · POST · /v1/mutes'],
+  ['request.answered', { method: 'POST', path: '/v1/mutes' }, '/v1/mutes'],
 ])('tells the change of %s', (type, body, text) => {
   const event = { type, body, subject: 'subject', revision: 1, position: 0, at: 0 };
   expect(eventText(event, new Map([['n1', 'shop']]))).toBe(text);
+});
+
+it.each([
+  ['join-token.created', 'j1', 'Join token created'],
+  ['request.answered', 'drainHost', 'Drain host'],
+])('names %s in words', (type, subject, title) => {
+  expect(eventTitle({ type, subject })).toBe(title);
 });

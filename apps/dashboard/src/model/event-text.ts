@@ -5,8 +5,6 @@ import type { RuleText } from '@skein/share';
 
 /** The fields of events that say what has changed, in the order in which they are shown. */
 const shownFields = [
-  'code',
-  'method',
   'path',
   'role',
   'addresses',
@@ -21,6 +19,13 @@ const shownFields = [
   'detail',
 ];
 
+/** Such as `Endpoint attached`. A request is named after what it does, as in `Drain host`. */
+export function eventTitle({ type, subject }: Pick<HistoryEvent, 'type' | 'subject'>): string {
+  const name = type === 'request.answered' ? subject : type;
+  const words = name.replaceAll(/[.-]|(?=[A-Z])/g, ' ').toLowerCase();
+  return words.charAt(0).toUpperCase() + words.slice(1);
+}
+
 /** `networkNames`: by id, also those of deleted networks. */
 export function eventText(
   { type, subject, body }: HistoryEvent,
@@ -29,7 +34,7 @@ export function eventText(
   const { name, sharedName, host, networkId, added = [], removed = [] } = body;
   const isInNetwork = typeof networkId === 'string' && !type.startsWith('network.');
   const place = [
-    valueText(sharedName ?? name ?? (isInNetwork ? '' : subject)),
+    valueText(sharedName ?? name ?? (isInNetwork || type === 'request.answered' ? '' : subject)),
     isInNetwork && `in ${networkNames.get(networkId) ?? networkId}`,
     typeof host === 'string' && `on ${host}`,
   ];

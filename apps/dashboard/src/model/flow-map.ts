@@ -1,6 +1,13 @@
 // Where the picture of a network's flows has its boxes and lines: clients on the left, and on the right servers with a row for each port.
 
-import { flowKey, flowPortText, peerText, type Flow, type FlowPeer } from '@skein/share';
+import {
+  flowKey,
+  flowPortText,
+  mergeFlows,
+  peerText,
+  type Flow,
+  type FlowPeer,
+} from '@skein/share';
 
 export const rowHeight = 26;
 const gap = 12;
@@ -31,9 +38,21 @@ export interface FlowMap {
   readonly height: number;
 }
 
+export const flowTitle = (flow: Flow): string =>
+  `${peerText(flow.from)} to ${peerText(flow.to)}, ${flowPortText(flow)}`;
+
 /** No rule allows it, and the network refuses it or would. */
 export const isRefused = ({ verdict, rule }: Flow): boolean =>
   verdict !== 'allowed' && rule === undefined;
+
+/**
+ * Returns one flow for each client, server and port. Hosts count it apart for each verdict that it
+ * has had, but here it has the one of a new connection.
+ */
+export function presentFlows(flows: readonly Flow[], policy: string | undefined): Flow[] {
+  const refusal = policy === 'deny' ? 'denied' : policy === 'audit' ? 'audited' : 'allowed';
+  return mergeFlows(flows.map((flow) => ({ ...flow, verdict: flow.rule ? 'allowed' : refusal })));
+}
 
 const keyOf = (peer: FlowPeer): string => `${peer.kind} ${peerText(peer)}`;
 

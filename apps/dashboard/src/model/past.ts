@@ -1,46 +1,43 @@
-// The state of the world at an earlier time, computed from all events up to then. Pure.
+// The world at an earlier time, computed by taking back the newest events. Pure.
 
 import type { HistoryEvent } from '@skein/contracts';
-import { afterEvents, emptyWorld, type World } from './world';
+import { afterEvents, type World } from './world';
 
-/** Events lack some details. For networks and hosts that still exist, these are taken from today's world. */
-export function worldUpTo(events: readonly HistoryEvent[], count: number, today: World): World {
-  const past = afterEvents(emptyWorld, events.slice(0, count));
-  const networks = [...past.networks].map(([id, network]) => {
-    const { subnets, vni, created } = today.networks.get(id) ?? {};
-    return [id, { ...network, ...defined({ subnets, vni, created }) }] as const;
+export interface History {
+  /** The newest is first. */
+  readonly events: readonly HistoryEvent[];
+  /** It has all events, back to the first. */
+  readonly isWhole: boolean;
+  /** The world after these events, or shortly before the newest. */
+  readonly today: World;
+}
+
+const opposites: Readonly<Record<string, string>> = {
+  'network.created': 'network.deleted',
+  'network.deleted': 'network.created',
+  'endpoint.attached': 'endpoint.detached',
+  'endpoint.detached': 'endpoint.attached',
+};
+const hostTypes = ['host.up', 'host.down', 'host.removed'];
+
+/** Returns the world right after this revision. */
+export function worldAt({ events, isWhole, today }: History, revision: number): World {
+  const later = events.filter((event) => event.revision > revision);
+  const earlier = events.slice(later.length);
+  const undoing = later.flatMap((event) => {
+    const type = opposites[event.type];
+    return type === undefined ? [] : { ...event, type };
   });
-  const hosts = [...past.hosts].map(([id, host]) => {
-    const { name = host.name, vtep } = today.hosts.get(id) ?? {};
-    return [id, { ...host, name, ...defined({ vtep }) }] as const;
+  // A host has the state of its last event before that time.
+  const ofHosts = new Map(
+    later.filter(({ type }) => hostTypes.includes(type)).map((event) => [event.subject, event]),
+  );
+  const hostsThen = [...ofHosts.values()].map((next) => {
+    const last = earlier.find(
+      ({ type, subject }) => subject === next.subject && hostTypes.includes(type),
+    );
+    const before = next.type === 'host.down' ? 'host.up' : 'host.down';
+    return last ?? { ...next, type: isWhole ? 'host.removed' : before };
   });
-  return { ...past, networks: new Map(networks), hosts: new Map(hosts) };
-}
-
-/** Appends the live events to those from the history, in order and without duplicates. */
-export function joinEvents(
-  read: readonly HistoryEvent[],
-  heard: readonly HistoryEvent[],
-): readonly HistoryEvent[] {
-  const last = read.at(-1);
-  const isLater = (event: HistoryEvent) =>
-    last === undefined ||
-    event.revision > last.revision ||
-    (event.revision === last.revision && event.position > last.position);
-  const later = heard
-    .filter(isLater)
-    .sort((a, b) => a.revision - b.revision || a.position - b.position);
-  return later.length === 0 ? read : [...read, ...later];
-}
-
-/** The position of the slider that shows the state right after `revision`. */
-export function placeOf(events: readonly HistoryEvent[], revision: number): number {
-  const after = events.findIndex((event) => event.revision > revision);
-  return after === -1 ? events.length : after;
-}
-
-function defined<T extends object>(fields: T) {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
-    [K in keyof T]?: Exclude<T[K], undefined>;
-  };
+  return { ...afterEvents({ ...today, kept: [] }, [...undoing, ...hostsThen]), revision };
 }

@@ -103,11 +103,7 @@ describe('groups', () => {
     ['Swarm', [web('web.1.k3j2'), web('web.2.p0q9')], ['web ×2']],
     ['two hosts', [web('a'), { ...web('b'), host: 'h2' }], ['web', 'web']],
     ['two networks', [web('shop-web-1'), { ...web('shop-web-1'), networkId: 'n2' }], ['shop-web']],
-    [
-      'a name in use',
-      [{ ...web('e-1f'), shared: { name: 'shop-web-1', aliases: [] } }],
-      ['shop-web'],
-    ],
+    ['a name in use', [{ ...web('e-1f'), sharedName: 'shop-web-1' }], ['shop-web']],
     ['no service', [{ name: 'db-1' }, { name: 'job-1' }, { name: 'job-2' }], ['db-1', 'job ×2']],
   ])('are named for %s', (_, endpoints, names) => {
     expect(namesOf(...endpoints)).toEqual(names);

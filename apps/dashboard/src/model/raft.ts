@@ -1,11 +1,13 @@
 // The state of the managers: leader, progress of each log, and elections. Pure: computed from answers, missing answers and events, each
 // with its time.
 
-import type { ClusterStatus, MemberStatus } from '@skein/contracts';
+import type { ClusterStatus, MemberStatus, ReplicaAnswer } from '@skein/contracts';
 
 export type RaftRole = MemberStatus['role'] | 'unknown';
 
 type Reported = 'id' | 'matchIndex' | 'healthy' | 'diskLatencyMs' | 'snapshotIndex' | 'version';
+
+type OwnStatus = NonNullable<ReplicaAnswer['status']>;
 
 export interface Manager extends Pick<MemberStatus, Reported> {
   readonly role: RaftRole;
@@ -14,10 +16,7 @@ export interface Manager extends Pick<MemberStatus, Reported> {
   readonly isVoter: boolean;
   readonly isRecovering: boolean;
   /** Its own latest status. Undefined: not requested yet. Null: no answer. */
-  readonly own:
-    | Pick<ClusterStatus, 'role' | 'term' | 'lastIndex' | 'commitIndex'>
-    | null
-    | undefined;
+  readonly own: OwnStatus | null | undefined;
 }
 
 export interface Election {
@@ -83,7 +82,7 @@ export type RaftObservation = { readonly at: number } & (
   | { readonly kind: 'cluster'; readonly status: ClusterStatus }
   | { readonly kind: 'noLeader' }
   // The status is null if the replica does not answer.
-  | { readonly kind: 'replica'; readonly id: string; readonly status: ClusterStatus | null }
+  | { readonly kind: 'replica'; readonly id: string; readonly status: OwnStatus | null }
   | { readonly kind: 'leaderChanged'; readonly term: number; readonly leaderId: string | null }
 );
 
@@ -151,7 +150,7 @@ function afterCluster(before: Raft, status: ClusterStatus, at: number): Raft {
   };
 }
 
-function afterReplica(raft: Raft, id: string, status: ClusterStatus | null, at: number): Raft {
+function afterReplica(raft: Raft, id: string, status: OwnStatus | null, at: number): Raft {
   const managers = raft.managers.map((manager): Manager => {
     if (manager.id !== id) return manager;
     if (status === null) return { ...manager, own: null, role: 'unreachable', healthy: false };

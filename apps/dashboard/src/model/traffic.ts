@@ -49,3 +49,9 @@ export function rateText({ bitsPerSecond }: Rate): string {
   }
   return `${Math.round(bitsPerSecond)} bit/s`;
 }
+
+export function bytesText(bytes: number): string {
+  const step = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const amount = bytes / 1_024 ** step;
+  return `${amount.toFixed(step > 0 && amount < 10 ? 1 : 0)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][step]}`;
+}

@@ -1,13 +1,20 @@
 import { describe, expect, it } from '@jest/globals';
 import type { HistoryEvent } from '@skein/contracts';
-import { afterEvents, byName, faultOf, isSuspended, worldOf, type Snapshot } from './world';
+import { afterEvents, byName, isSuspended, worldOf, type Snapshot } from './world';
 
 const snapshot: Snapshot = {
   revision: 10,
   hosts: [{ id: 'h1', name: 'h1', state: 'up', vtep: '192.0.2.1' }],
   networks: [{ id: 'n1', name: 'web' }],
   endpoints: [
-    { id: 'e1', networkId: 'n1', host: 'h1', name: 'a', addresses: ['10.1.0.2/24'], mac: '02::1' },
+    {
+      id: 'e1',
+      networkId: 'n1',
+      host: 'h1',
+      name: 'a',
+      addresses: ['10.1.0.2/24'],
+      service: 'web',
+    },
   ],
 };
 
@@ -40,7 +47,7 @@ describe('world', () => {
 
   it('keeps details from the snapshot when it receives an event that the snapshot already contains', () => {
     const world = afterEvents(worldOf(snapshot), [attached(9, 'e1')]);
-    expect(world.endpoints.get('e1')).toMatchObject({ mac: '02::1' });
+    expect(world.endpoints.get('e1')).toMatchObject({ service: 'web' });
     expect(world.revision).toBe(10);
   });
 
@@ -61,19 +68,6 @@ describe('world', () => {
     expect(isSuspended(up, endpoint!)).toBe(false);
     expect(up.hosts.get('h1')).not.toHaveProperty('reason');
     expect(up.hosts.get('h1')).toMatchObject({ vtep: '192.0.2.1' });
-  });
-
-  it('has the reason why an endpoint is not programmed: its own fault, or one of its network or host', () => {
-    const [endpoint] = snapshot.endpoints;
-    const why = (fault?: object) => {
-      const faults = fault === undefined ? [] : [{ code: 'c', message: 'refused', ...fault }];
-      const hosts = snapshot.hosts.map((host) => ({ ...host, faults }));
-      return faultOf(worldOf({ ...snapshot, hosts }), endpoint!);
-    };
-    const own = [{}, { network: 'web' }, { network: 'web', endpoint: 'a' }].map(why);
-    expect(own).toEqual(['refused', 'refused', 'refused']);
-    const others = [undefined, { network: 'db' }, { network: 'web', endpoint: 'b' }].map(why);
-    expect(others).toEqual([undefined, undefined, undefined]);
   });
 
   it('removes a deleted network with its endpoints', () => {

@@ -1,11 +1,9 @@
 // The hosts, networks and endpoints that the page shows, from a snapshot and the events after it. Pure: the same snapshot and events
 // give the same world, and a repeated event changes nothing.
 
-import type { EndpointView, HistoryEvent, HostView, NetworkView } from '@skein/contracts';
+import type { BriefEndpoint, HistoryEvent, HostView, NetworkView } from '@skein/contracts';
 
-export type Endpoint = Pick<EndpointView, 'id' | 'networkId' | 'host' | 'name' | 'addresses'> &
-  Partial<Pick<EndpointView, 'service' | 'shared' | 'mac' | 'container'>>;
-
+export type Endpoint = BriefEndpoint;
 export type Host = Pick<HostView, 'id' | 'name' | 'state'> & Partial<HostView>;
 export type Network = Pick<NetworkView, 'id' | 'name'> & Partial<NetworkView>;
 
@@ -15,6 +13,8 @@ export interface World {
   readonly hosts: ReadonlyMap<string, Host>;
   readonly networks: ReadonlyMap<string, Network>;
   readonly endpoints: ReadonlyMap<string, Endpoint>;
+  /** Those of stopped containers. */
+  readonly kept: readonly Endpoint[];
 }
 
 export const emptyWorld: World = worldOf({ revision: 0, hosts: [], networks: [], endpoints: [] });
@@ -28,20 +28,9 @@ export interface Snapshot {
 }
 
 export function worldOf({ revision, hosts, networks, endpoints }: Snapshot): World {
-  return { revision, hosts: byId(hosts), networks: byId(networks), endpoints: byId(endpoints) };
-}
-
-/** Why the host failed to program the endpoint or its network. Undefined if no fault is known. */
-export function faultOf({ hosts, networks }: World, endpoint: Endpoint): string | undefined {
-  const network = networks.get(endpoint.networkId)?.name;
-  const fault = hosts
-    .get(endpoint.host)
-    ?.faults?.find(
-      (each) =>
-        [undefined, network].includes(each.network) &&
-        [undefined, endpoint.name].includes(each.endpoint),
-    );
-  return fault?.message;
+  const attached = byId(endpoints.filter(({ isKept }) => !isKept));
+  const kept = endpoints.filter(({ isKept }) => isKept);
+  return { revision, hosts: byId(hosts), networks: byId(networks), endpoints: attached, kept };
 }
 
 /** Replaces the hosts and networks by newer lists. Endpoints come and go only through events. */
@@ -53,14 +42,15 @@ export function withLists(world: World, lists: Partial<Pick<Snapshot, 'hosts' | 
   };
 }
 
-/** Takes the names and services of known endpoints from a list, since events do not have them. */
+/** Takes the details of known endpoints from a list, since events do not have them. */
 export function withDetails(world: World, listed: readonly Endpoint[]): World {
-  const known = listed.filter(({ id }) => world.endpoints.has(id));
-  return { ...world, endpoints: new Map([...world.endpoints, ...byId(known)]) };
+  const known = listed.filter(({ id, isKept }) => !isKept && world.endpoints.has(id));
+  const kept = listed.filter(({ id, isKept }) => isKept && !world.endpoints.has(id));
+  return { ...world, endpoints: new Map([...world.endpoints, ...byId(known)]), kept };
 }
 
 /** Containers on several hosts may have the same name, which only one of their endpoints holds. */
-export const containerName = ({ shared, name }: Endpoint): string => shared?.name ?? name;
+export const containerName = ({ sharedName, name }: Endpoint): string => sharedName ?? name;
 
 /** Applies events in their order. Other types of events change nothing. */
 export function afterEvents(world: World, events: readonly HistoryEvent[]): World {
@@ -72,7 +62,7 @@ export function afterEvents(world: World, events: readonly HistoryEvent[]): Worl
     endpoints: new Map(world.endpoints),
   };
   for (const event of events) apply(next, event);
-  return next;
+  return { ...next, kept: world.kept.filter(({ id }) => !next.endpoints.has(id)) };
 }
 
 interface Draft {
@@ -138,13 +128,17 @@ export function needsLists(events: readonly Pick<HistoryEvent, 'type'>[]): boole
 export const networkName = ({ networks }: World, id: string): string =>
   networks.get(id)?.name ?? id;
 
+export const hostName = ({ hosts }: World, id: string): string => hosts.get(id)?.name ?? id;
+
 export function isSuspended(world: World, endpoint: Endpoint): boolean {
   return world.hosts.get(endpoint.host)?.state !== 'up';
 }
 
+export const nameOrder = new Intl.Collator('en', { numeric: true }).compare;
+
 /** Sorted by name, with the numbers in names in numeric order. */
 export function byName<Item extends { readonly name: string }>(items: Iterable<Item>): Item[] {
-  return [...items].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  return [...items].sort((a, b) => nameOrder(a.name, b.name));
 }
 
 function byId<Item extends { readonly id: string }>(items: readonly Item[]): Map<string, Item> {

@@ -5,6 +5,8 @@ describe("a link's token", () => {
   it.each([
     ['#token=abc', 'abc', ''],
     ['#/raft?token=a%2Fb', 'a/b', '#/raft'],
+    ['#token=abc%', 'abc', ''],
+    ['#token=a%zz', 'a%zz', ''],
     ['#/raft', undefined, '#/raft'],
     ['', undefined, ''],
     ['#token=', undefined, ''],

@@ -1,6 +1,8 @@
 // The token for the gateway. A link may contain it in its fragment, which browsers do not send to servers. It is kept in the session
 // storage of this tab and immediately removed from the address bar.
 
+import { tryOr } from '@skein/basics';
+
 const storageKey = 'skein-token';
 
 /** The token and the rest of a fragment such as `#token=abc` or `#/raft?token=abc`. */
@@ -8,7 +10,9 @@ export function takeToken(fragment: string): { token: string | undefined; rest: 
   const match = /[#?&]token=([^&]*)/.exec(fragment);
   if (match === null) return { token: undefined, rest: fragment };
   const rest = fragment.replace(match[0], '').replace(/^#?$/, '');
-  return { token: decodeURIComponent(match[1] ?? '') || undefined, rest };
+  // In a URL, a last `%` stands for nothing. Some shells print it after their output.
+  const encoded = (match[1] ?? '').replace(/%$/, '');
+  return { token: tryOr(() => decodeURIComponent(encoded), encoded) || undefined, rest };
 }
 
 /** Returns why the text cannot be a token. A browser would not even send most of these. */

@@ -27,6 +27,8 @@ const asTheyAre = [
   ...['closeForward', 'showOwnToken'],
   // It takes its filter from `eventFilter`.
   'streamEvents',
+  // It asks only for the events of the token's networks.
+  'listNewestEvents',
 ];
 
 export const scopedRoutes: Readonly<Record<string, ScopedRoute>> = {
@@ -51,7 +53,9 @@ export const scopedRoutes: Readonly<Record<string, ScopedRoute>> = {
       hosts: hosts.map(shownHost),
     }),
   },
+  listBriefEndpoints: { needsNetwork: true },
   listDevices: { needsNetwork: true },
+  showAddress: { needsNetwork: true },
   getServiceTraffic: { needsNetwork: true },
   listProblems: {
     shown: ({ problems, ...rest }: { problems: Problem[] }, { names }) => ({

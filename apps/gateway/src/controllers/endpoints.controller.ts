@@ -2,6 +2,7 @@
 
 import { Inject } from '@nestjs/common';
 import {
+  briefEndpointsContract,
   createEndpointsContract,
   createEndpointsEachContract,
   deleteEndpointContract,
@@ -37,13 +38,14 @@ import type { Body, Query, RouteContext } from '../routes/route';
 import { ApiController, Route } from '../routes/route.decorator';
 import { pageQuery, queryFlag, waitOf, waitQuery, type Waiting } from '../routes/shapes';
 import { readsSecrets } from '../access/tokens';
-import type { InNetwork } from '../routes/path-parameters';
+import { networkParam, type InNetwork } from '../routes/path-parameters';
 
 const listQuery = pageQuery.extend({
   stopped: queryFlag(
     'Lists the endpoints that hosts keep for stopped containers, instead of the attached ones.',
   ).optional(),
 });
+const briefQuery = pageQuery.pick({ cursor: true }).extend({ network: networkParam.optional() });
 type Attach = InNetwork & Waiting;
 const endpointSchema = endpointViewSchema.meta({ id: 'Endpoint' });
 
@@ -114,6 +116,24 @@ export class EndpointsController {
     @Inject(METER) private readonly meter: Meter,
   ) {
     this.#attaches = new RequestBatcher(messenger, createEndpointsEachContract, systemTime);
+  }
+
+  @Route('GET', '/v1/endpoints', {
+    summary: 'Lists the endpoints of all networks in brief, with those of stopped containers.',
+    role: 'viewer',
+    query: briefQuery,
+    returns: 'A page of endpoints. `cursor` is set if there are more.',
+    reply: briefEndpointsContract.reply,
+    example: {
+      endpoints: [
+        { id: 'e-5f2c1a', networkId: 'n-3f9a', host: 'h1', name: 'a', addresses: ['10.1.0.2/24'] },
+      ],
+      revision: 20,
+    },
+    errors: ['network_not_found'],
+  })
+  listBriefEndpoints({ query }: Query<typeof briefQuery>, { ask }: RouteContext) {
+    return ask(briefEndpointsContract, query);
   }
 
   @Route('GET', '/v1/networks/{network}/endpoints', {

@@ -5,6 +5,7 @@ import {
   addressHistoryContract,
   eventsContract,
   explainContract,
+  newestEventsContract,
   notCheckedText,
   referenceSchema,
   SkeinError,
@@ -64,6 +65,13 @@ const eventsQuery = z.strictObject({
       'Only events whose `author` has this name: a token, a host, or `root`. A token includes those that come from it.',
   }),
   limit: queryInteger({ min: 1, max: 1_000 }, 'Maximum number of events per JSON page.').optional(),
+});
+
+const { before, search } = newestEventsContract.request.shape;
+const newestQuery = z.strictObject({
+  before: before.meta({ description: '`older` of the previous answer.', example: '18.0' }),
+  search: search.meta({ description: 'Words that an event or the name of its network must have.' }),
+  limit: queryInteger({ min: 1, max: 1_000 }, 'Maximum number of events.').optional(),
 });
 
 const addressQuery = z.strictObject({
@@ -165,6 +173,23 @@ export class HistoryController {
   })
   tryConnection({ body }: Body<typeof connectBody>, { ask, caller, request }: RouteContext) {
     return ask(tryConnectionContract, { ...body, by: caller.name, client: request.ip });
+  }
+
+  @Route('GET', '/v1/events/newest', {
+    summary: 'Lists or searches past events, the newest first.',
+    role: 'viewer',
+    query: newestQuery,
+    returns:
+      'A page of events. `older` is set if the history goes on. A page of a search may be empty even then.',
+    reply: newestEventsContract.reply,
+    example: { events: [], older: '18.0' },
+  })
+  async listNewestEvents({ query }: Query<typeof newestQuery>, context: RouteContext) {
+    const networks = await NetworkScope.of(context)?.networks();
+    return context.ask(newestEventsContract, {
+      ...query,
+      networkIds: networks?.map(({ id }) => id),
+    });
   }
 
   @Route('GET', '/v1/events', {

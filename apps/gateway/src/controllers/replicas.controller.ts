@@ -7,11 +7,13 @@ import {
   clusterStatusSchema,
   idSchema,
   recoverContract,
+  replicaAnswerSchema,
   replicaHashContract,
   replicaStatusContract,
   rotateKeyContract,
   unlockContract,
   backupContentType,
+  type ClusterStatus,
 } from '@skein/contracts';
 import { CONFIG } from '@skein/service-boot';
 import * as z from 'zod';
@@ -20,7 +22,7 @@ import { sealFor } from '../streams/backup-seal';
 import { streamBackup } from '../streams/backup-stream';
 import { EnrolmentFile } from '../access/enrolment-file';
 import type { Of } from '../routes/path-parameters';
-import type { Body, Query, RouteContext } from '../routes/route';
+import type { Body, Input, Query, RouteContext } from '../routes/route';
 import { ApiController, Route } from '../routes/route.decorator';
 import { Streams } from '../streams/streams';
 
@@ -37,6 +39,50 @@ export class ReplicasController {
     @Inject(CONFIG) private readonly config: GatewayConfig,
     @Inject(EnrolmentFile) private readonly enrolment: EnrolmentFile,
   ) {}
+
+  @Route('GET', '/v1/cluster/replicas', {
+    summary: 'Asks each replica by itself. Works without a leader.',
+    role: 'viewer',
+    returns:
+      'The replicas, with a status if they answer. Empty if the gateway reaches none that it knows.',
+    reply: z.object({ replicas: z.array(replicaAnswerSchema) }),
+    example: {
+      replicas: [
+        {
+          id: 'm1',
+          isVoter: true,
+          status: { role: 'preCandidate' as const, term: 7, lastIndex: 1042, commitIndex: 1040 },
+        },
+        { id: 'm2', isVoter: true },
+      ],
+    },
+  })
+  async listReplicas(_: Input, { ask }: RouteContext) {
+    const answers = new Map<string, Promise<ClusterStatus | undefined>>();
+    const statusOf = (instance: string) =>
+      answers.getOrInsertComputed(instance, () =>
+        ask(replicaStatusContract, {}, { instance, timeoutMs: statusTimeoutMs }).catch(
+          () => undefined,
+        ),
+      );
+    // Any replica knows the others. The gateway knows that of its host, or those in its settings.
+    const { metricsTargets, replicaId = '' } = this.config;
+    const named = metricsTargets
+      .filter(({ service }) => service === 'consensus')
+      .map(({ id }) => id);
+    const known = await Promise.all(
+      (named.length > 0 ? named : [replicaId.replace(/^gateway-/, '')]).map(statusOf),
+    );
+    const [newest] = known
+      .flatMap((status) => status?.configuration ?? [])
+      .sort((a, b) => b.index - a.index);
+    const { voters = [], learners = [] } = newest ?? {};
+    const replicas = [...voters, ...learners].map(async (id) => {
+      const status = replicaAnswerSchema.shape.status.parse(await statusOf(id));
+      return { id, isVoter: voters.includes(id), status };
+    });
+    return { replicas: await Promise.all(replicas) };
+  }
 
   @Route('GET', '/v1/cluster/replicas/{replica}', {
     summary: 'Returns the status of a replica, as reported by itself. Works without a leader.',

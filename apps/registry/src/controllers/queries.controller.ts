@@ -3,6 +3,7 @@
 import { Controller, Inject } from '@nestjs/common';
 import {
   addressHistoryContract,
+  briefEndpointsContract,
   eventsContract,
   getEndpointContract,
   getHostContract,
@@ -19,6 +20,7 @@ import {
   listProblemsContract,
   listServicesContract,
   maxListedUnregistered,
+  newestEventsContract,
   withHiddenLabels,
   type ParsedRequestOf,
 } from '@skein/contracts';
@@ -68,6 +70,16 @@ export class QueriesController {
     const page = queries.endpoints(network.id, request);
     if (isTrustedInbox(context.replyTo)) return page;
     return { ...page, endpoints: page.endpoints.map(withHiddenLabels) };
+  }
+
+  @Serve(briefEndpointsContract, { role: 'active' })
+  async briefEndpoints(
+    { network, cursor }: ParsedRequestOf<typeof briefEndpointsContract>,
+    { deadline }: RequestContext,
+  ) {
+    const { view, queries } = this.current.domain;
+    const found = network === undefined ? undefined : await view.findNetwork(network, deadline);
+    return queries.briefEndpoints(found?.id, cursor);
   }
 
   @Serve(getEndpointContract, { role: 'active' })
@@ -141,5 +153,17 @@ export class QueriesController {
     await writer.reached(view.revision, catchUpMs);
     const revision = writer.written;
     return { events: await history.events(request), revision };
+  }
+
+  @Serve(newestEventsContract, { role: 'active' })
+  async newestEvents({ search = '', ...request }: ParsedRequestOf<typeof newestEventsContract>) {
+    const { view, history, writer } = this.state;
+    await writer.reached(view.revision, catchUpMs);
+    // Most events have only the id of their network.
+    const words = (search.toLowerCase().match(/\S+/g) ?? []).map((text) => {
+      const named = view.state.networks().filter(({ name }) => name.includes(text));
+      return { text, networkIds: named.map(({ id }) => id) };
+    });
+    return history.newestEvents({ ...request, words });
   }
 }

@@ -12,6 +12,7 @@ import type { Connection } from '@skein/machine';
 import type { Moment, OpenHolding } from './address-ledger';
 import { PrismaClient, type Prisma } from './generated/client';
 import { gapEvent, gapType, type HistoryBatch } from './history-batch';
+import { eventOf, newestEvents, type EventRow, type NewestQuery } from './newest-events';
 import { withRuns } from './runs';
 import { sqliteAdapter } from './sqlite-adapter';
 
@@ -21,9 +22,6 @@ export interface HoldingQuery {
   readonly atTime?: number;
   readonly atRevision?: number;
 }
-
-type EventRow = Record<'revision' | 'position' | 'at', number | bigint> &
-  Record<'type' | 'subject' | 'body', string>;
 
 /** SQLite's `user_version` of databases whose holdings were compared with the store's addresses. */
 const completeVersion = 1;
@@ -163,13 +161,11 @@ export class HistoryStore {
                 OR EXISTS (SELECT 1 FROM json_each(body, '$.author.creators')
                   WHERE value = ${by} COLLATE NOCASE AND value <> 'root'))
             ORDER BY revision, position LIMIT ${limit}`;
-    return rows.map((row) => ({
-      ...row,
-      revision: Number(row.revision),
-      position: Number(row.position),
-      at: Number(row.at),
-      body: JSON.parse(row.body),
-    }));
+    return rows.map(eventOf);
+  }
+
+  newestEvents(query: NewestQuery): ReturnType<typeof newestEvents> {
+    return newestEvents(this.#prisma, query);
   }
 
   /** The parts that were never recorded or have been removed, oldest first. A gap has begun after the last event before it. */

@@ -199,6 +199,7 @@ const readingRequests = {
   registry: [
     '*.replica.metrics',
     'address-history',
+    'brief-endpoints',
     'events',
     'explain',
     'flows',
@@ -216,6 +217,7 @@ const readingRequests = {
     'list-problems',
     'list-records',
     'list-services',
+    'newest-events',
     'policy',
     'reachability',
     'service-traffic',

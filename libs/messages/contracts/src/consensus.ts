@@ -114,6 +114,16 @@ export const clusterStatusSchema = z.object({
 });
 export type ClusterStatus = z.output<typeof clusterStatusSchema>;
 
+export const replicaAnswerSchema = z.object({
+  id: idSchema,
+  isVoter: z.boolean(),
+  /** Absent: it does not answer. */
+  status: clusterStatusSchema
+    .pick({ role: true, term: true, lastIndex: true, commitIndex: true })
+    .optional(),
+});
+export type ReplicaAnswer = z.output<typeof replicaAnswerSchema>;
+
 /** The leader's view of the whole cluster. */
 export const clusterStatusContract = leaderContract('cluster-status', {
   description: 'Returns the status of the cluster, as reported by its leader.',

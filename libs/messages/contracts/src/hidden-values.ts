@@ -12,11 +12,10 @@ const hidden = '(hidden)';
 /** Stored answers to the requests of others may have any value. */
 export const hiddenPrefixes = [keys.allEndpoints, keys.idempotency('')] as const;
 
-type Labeled = Pick<EndpointRecord, 'labels' | 'engine' | 'container' | 'listings'>;
+type Labeled = Pick<EndpointRecord, 'labels' | 'listings'>;
 
-/** Keeps the names of all labels, and the values of those of Skein and of Compose, and of endpoints that a request has attached. */
+/** Keeps the names of all labels, and the values of those of Skein and of Compose. */
 export function withHiddenLabels<Endpoint extends Labeled>(endpoint: Endpoint): Endpoint {
-  if ((endpoint.engine ?? endpoint.container ?? endpoint.listings) === undefined) return endpoint;
   const isShown = (key: string): boolean =>
     key.startsWith('skein.') || key.startsWith(composeLabelPrefix);
   const labels = Object.entries(endpoint.labels).map(([key, value]) => [

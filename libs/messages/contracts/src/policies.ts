@@ -81,6 +81,9 @@ export const changePolicyContract = registryContract('change-policy', {
     ruleCount: z.int(),
     /** In a dry run: the flows that have passed lately, and that `deny` would refuse with these rules. */
     refused: flowListSchema.optional(),
+    /** In a dry run: the flows that only the new rules allow, and those that only the present ones do. */
+    opened: z.array(flowSchema).optional(),
+    cut: z.array(flowSchema).optional(),
     /** Hosts that have not confirmed the rules. Those that are down count too, since their containers may still run. */
     behind: z.array(idSchema),
     hostFaults: z.array(networkFaultSchema).optional(),

@@ -144,6 +144,32 @@ export const listEndpointsContract = registryContract('list-endpoints', {
   reply: z.object({ endpoints: z.array(endpointViewSchema), ...pageReply }),
   idempotent: true,
 });
+
+/** An endpoint in few bytes, so that a client can read those of a whole cluster. */
+export const briefEndpointSchema = endpointRecordSchema
+  .pick({ id: true, networkId: true, host: true, name: true, addresses: true })
+  .extend({
+    service: endpointRecordSchema.shape.service,
+    unready: endpointRecordSchema.shape.unready,
+    /** The name of its container, if another endpoint holds that name. */
+    sharedName: z.string().optional(),
+    /** Its Compose project or Swarm stack. */
+    project: z.string().optional(),
+    /** The ports of `-p`, such as `8080:80/tcp,53:53/udp`. */
+    ports: z.string().optional(),
+    /** What its host could not program for it. */
+    faults: z.array(z.object({ message: z.string() })).optional(),
+    /** Its host keeps it for a stopped container. */
+    isKept: z.literal(true).optional(),
+  });
+export type BriefEndpoint = z.output<typeof briefEndpointSchema>;
+
+export const briefEndpointsContract = registryContract('brief-endpoints', {
+  description: 'Lists the endpoints of all networks in brief, with those of stopped containers.',
+  request: z.strictObject({ network: referenceSchema.optional(), cursor: page.cursor }),
+  reply: z.object({ endpoints: z.array(briefEndpointSchema), ...pageReply }),
+  idempotent: true,
+});
 export const getEndpointContract = registryContract('get-endpoint', {
   description: 'Returns an endpoint by name or id.',
   request: z.strictObject({ network: referenceSchema, endpoint: referenceSchema }),
@@ -226,6 +252,27 @@ export const eventsContract = registryContract('events', {
     limit: z.int().min(1).max(1_000).default(100),
   }),
   reply: z.object({ events: z.array(historyEventSchema), revision: revisionSchema }),
+  idempotent: true,
+});
+
+export const newestEventsContract = registryContract('newest-events', {
+  description: 'Lists or searches past events, the newest first.',
+  request: z.strictObject({
+    before: z
+      .string()
+      .regex(/^\d{1,15}\.\d{1,9}$/, 'expected `older` of an earlier answer')
+      .optional(),
+    /** Each word must be in the event, or in the name of its network. */
+    search: z.string().max(256).optional(),
+    /** Only events of these networks, and those that say that a host is up or down. */
+    networkIds: z.array(idSchema).optional(),
+    limit: z.int().min(1).max(1_000).default(100),
+  }),
+  reply: z.object({
+    events: z.array(historyEventSchema),
+    /** The value for `before` that continues the list. Absent: there are no older events. */
+    older: z.string().optional(),
+  }),
   idempotent: true,
 });
 

@@ -24,3 +24,9 @@ export function coverageWarnings({ silent, restarted, missed }: FlowCoverage): s
     ...(missed > 0 ? [`too many different flows: ${missed} are not listed`] : []),
   ];
 }
+
+/** `key`: a selector of a rule. */
+export function unmatchedText(key: string): string {
+  const dotted = /^service=([^,]+\.[a-z]+)$/.exec(key)?.[1];
+  return `${key} matches no endpoint now${dotted ? `; for a domain name, write domain=${dotted}` : ''}`;
+}

@@ -7,5 +7,6 @@ export { outageStatuses, type HttpReply, type HttpRequest, type SendHttp } from 
 export type * from './replies';
 export { portsText, reasonText, serviceWarnings } from './service-text';
 export { ratesBetween, wayKey } from './traffic-rates';
-export { coverageWarnings, verdictText } from './flow-text';
+export { quorumAmong } from './replica-quorum';
+export { coverageWarnings, unmatchedText, verdictText } from './flow-text';
 export { serviceRates, type ServiceRate } from './service-rates';

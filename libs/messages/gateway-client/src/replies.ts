@@ -39,11 +39,14 @@ export interface GetReplies {
   '/v1/cluster/backup-schedule': contracts.BackupSchedule;
   '/v1/cluster/defaults': ReplyOf<typeof contracts.networkDefaultsContract>;
   '/v1/cluster/members': Members;
+  '/v1/cluster/replicas': { readonly replicas: contracts.ReplicaAnswer[] };
   '/v1/cluster/replicas/{replica}': contracts.ClusterStatus;
   '/v1/cluster/settings': ReplyOf<typeof contracts.settingsContract>;
   '/v1/configuration/networks': ReplyOf<typeof contracts.listNetworkSettingsContract>;
   '/v1/devices': ReplyOf<typeof contracts.listDevicesContract>;
+  '/v1/endpoints': ReplyOf<typeof contracts.briefEndpointsContract>;
   '/v1/events': ReplyOf<typeof contracts.eventsContract>;
+  '/v1/events/newest': ReplyOf<typeof contracts.newestEventsContract>;
   '/v1/exclusions': Paged<ReplyOf<typeof contracts.listExclusionsContract>>;
   '/v1/explain': ReplyOf<typeof contracts.explainContract>;
   '/v1/host-keys': ReplyOf<typeof contracts.listHostKeysContract>;

@@ -69,13 +69,19 @@ export class FlowQuery {
     return listOf(asked.endpoints === true ? wanted : flowsByService(wanted), coverage);
   }
 
-  /** The flows that have passed, and that `deny` with these rules would refuse. */
-  async refusedBy(network: NetworkEntry, rules: readonly PolicyRule[], context: RequestContext) {
+  /** What these rules would mean for the recent flows. `refused` have passed, and `deny` would refuse them. */
+  async tryRules(network: NetworkEntry, rules: readonly PolicyRule[], context: RequestContext) {
     const { flows, coverage } = await this.#gather(network, context);
     const judged = this.#judged(network, flows, rules, true);
+    const present = this.#judged(network, flows, this.#rulesOf(network), true);
     const refused = judged.filter(({ verdict }) => verdict === 'audited');
     const allowed = judged.filter(({ verdict }) => verdict === 'allowed').length;
-    return { ...listOf(flowsByService(refused), coverage, maxBesideRules), allowed };
+    const few = (some: Flow[]): FlowList => listOf(flowsByService(some), coverage, maxBesideRules);
+    return {
+      refused: { ...few(refused), allowed },
+      opened: few(judged.filter(({ rule }, at) => rule && !present[at]?.rule)).flows,
+      cut: few(judged.filter(({ rule }, at) => !rule && present[at]?.rule)).flows,
+    };
   }
 
   async suggest(

@@ -27,7 +27,7 @@ import { planRules } from './rule-changes';
 
 export interface PolicyServiceOptions extends Needs<'store' | 'view' | 'fence'> {
   readonly enforcement: Enforcement;
-  readonly flows: Pick<FlowQuery, 'refusedBy'>;
+  readonly flows: Pick<FlowQuery, 'tryRules'>;
   readonly time: Pick<Time, 'wallMs'>;
   readonly restore: { demandMerged(context: RequestContext): Promise<void> };
 }
@@ -77,7 +77,7 @@ export class PolicyService {
       added: added.map(ruleText),
       removed: removed.map(ruleText),
       ruleCount: rules.length,
-      ...(request.dryRun && { refused: await flows.refusedBy(network, rules, context) }),
+      ...(request.dryRun && (await flows.tryRules(network, rules, context))),
       ...programmed,
       behind: withDownHosts(view, programmed.behind, hosts()),
     };

@@ -9,6 +9,7 @@ import {
   pageOf,
   unmetNeeds,
   type AgentFault,
+  type BriefEndpoint,
   type EndpointView,
   type HostFault,
   type HostView,
@@ -17,7 +18,13 @@ import {
   type ReplyOf,
   type hostNetworksContract,
 } from '@skein/contracts';
-import { networkMtu, withTraffic } from '@skein/share';
+import {
+  networkMtu,
+  projectNameOf,
+  rootlessPortsLabel,
+  runtimePortsLabel,
+  withTraffic,
+} from '@skein/share';
 import type { Time } from '@skein/basics';
 import type { Feeds } from '../feeds/feeds';
 import type { HostRegistry } from '../hosts/host-registry';
@@ -42,6 +49,9 @@ const opinionMs = 3_000;
 
 /** Longer than a restart of an agent, or a change of the managers' leader. */
 const longSilenceMs = 20_000;
+
+/** About as many fit into a message. */
+const maxBriefEndpoints = 4_000;
 
 export class Queries {
   readonly #view: FreshView;
@@ -83,6 +93,26 @@ export class Queries {
     // Kept endpoints hold no names, so several may have the same.
     const keyOf = ({ name, id }: EndpointEntry): string => (isStopped ? `${name} ${id}` : name);
     const { items: endpoints, ...rest } = pageOf(all.values(), keyOf, page, viewOf);
+    return { endpoints, ...rest, revision: this.#view.revision };
+  }
+
+  briefEndpoints(networkId: string | undefined, cursor: string | undefined) {
+    const { state } = this.#view;
+    const ids = networkId === undefined ? state.networks().map(({ id }) => id) : [networkId];
+    const all = ids.flatMap((id) => [
+      ...state.endpointsOf(id).values(),
+      ...state
+        .keptOf(id)
+        .values()
+        .filter(({ container }) => container !== undefined),
+    ]);
+    const page = { limit: maxBriefEndpoints, cursor };
+    const { items: endpoints, ...rest } = pageOf(
+      all,
+      ({ id }) => id,
+      page,
+      (one) => this.#brief(one),
+    );
     return { endpoints, ...rest, revision: this.#view.revision };
   }
 
@@ -168,11 +198,7 @@ export class Queries {
     const { state } = this.#view;
     const isLive = state.host(endpoint.host)?.state === 'up';
     const network = state.network(endpoint.networkId);
-    const faults = this.#faultsOf(endpoint.host)
-      .filter(({ endpointId, vni = network?.vni }) =>
-        endpointId === undefined ? vni === network?.vni : endpointId === endpoint.id,
-      )
-      .map(({ code, message }) => ({ endpointId: endpoint.id, code, message }));
+    const faults = this.#endpointFaults(endpoint);
     const addressLabelFault = this.options.allowances.labelFaultOf(endpoint.id);
     return {
       ...endpoint,
@@ -182,6 +208,29 @@ export class Queries {
       state: isLive ? 'live' : 'suspended',
       ...(faults.length === 0 ? {} : { faults }),
     };
+  }
+
+  #brief(endpoint: EndpointEntry): BriefEndpoint {
+    const { id, networkId, host, name, addresses, service, unready, shared, labels } = endpoint;
+    const isKept = this.#view.state.endpoint(id) === undefined;
+    const faults = isKept ? [] : this.#endpointFaults(endpoint).map(({ message }) => ({ message }));
+    return {
+      ...{ id, networkId, host, name, addresses, service, unready },
+      sharedName: shared?.name,
+      project: projectNameOf(endpoint),
+      ports: labels[runtimePortsLabel] ?? labels[rootlessPortsLabel],
+      ...(faults.length > 0 && { faults }),
+      ...(isKept && { isKept }),
+    };
+  }
+
+  #endpointFaults({ id, host, networkId }: Pick<EndpointEntry, 'id' | 'host' | 'networkId'>) {
+    const ownVni = this.#view.state.network(networkId)?.vni;
+    return this.#faultsOf(host)
+      .filter(({ endpointId, vni = ownVni }) =>
+        endpointId === undefined ? vni === ownVni : endpointId === id,
+      )
+      .map(({ code, message }) => ({ endpointId: id, code, message }));
   }
 
   #brokenPathsFrom({ id, state }: HostEntry): string[] {

@@ -10,6 +10,7 @@ import {
   type CellState,
   type Holding,
 } from '../../model/address-map';
+import { countText } from '../../model/names-text';
 
 const words: Readonly<Record<CellState, string>> = {
   held: 'held',
@@ -82,7 +83,7 @@ interface Shown {
 
 function blockOf({ cidr, held, resting, size, fill }: Block): Shown {
   return {
-    label: `${cidr}: ${held} in use, ${resting} resting, ${size} total`,
+    label: `${cidr}: ${held} in use, ${resting} resting, ${countText(size)} in all`,
     className: held + resting === 0 ? 'block' : 'block used',
     // A single address in a large block must still be visible.
     fill: fill === 0 ? 0 : 0.25 + 0.75 * fill,

@@ -8,9 +8,11 @@ import { usePolled, type Poll } from '../../gateway/use-polled';
 import { Card, Loading } from '../../components/card';
 import { useNetworkChoice } from '../../components/network-legend';
 import { ViewWithoutNetworks } from '../../components/no-networks';
-import { useFound, useSelection } from '../../components/selection';
+import { useSelection } from '../../components/selection';
+import { countText } from '../../model/names-text';
 import { AddressGrid, AddressLegend } from './address-grid';
 import { AddressStory } from './address-story';
+import { FoundAddresses } from './found-addresses';
 import '../../style/topology.css';
 import '../../style/addresses.css';
 
@@ -26,11 +28,8 @@ export default function AddressesView() {
   const addresses = usePolled(network?.id, poll);
   const nameOf = (id: string) => world.endpoints.get(id)?.name ?? id;
   const isSearching = useSelection().words.length > 0;
-  const found = useFound(
-    addresses?.holders ?? [],
-    ({ address: held, endpointId = '' }) => `${held} ${nameOf(endpointId)}`,
-  );
   if (network === undefined) return <ViewWithoutNetworks title="Addresses" />;
+  if (isSearching) return <FoundAddresses world={world} />;
   return (
     <div className="grid">
       <Card className="most" title="Addresses" note={`of network ${network.name}`}>
@@ -51,21 +50,14 @@ export default function AddressesView() {
           ({ cidr, pool }) =>
             pool && (
               <p key={cidr} className="soft">
-                {pool.available} of {pool.size} left in {cidr}: {heldText(pool.held)}
+                {cidr} has {countText(pool.available)} free addresses. In use: {heldText(pool.held)}
+                .
               </p>
             ),
         )}
       </Card>
-      <Card
-        className="third follows found"
-        title="Address details"
-        note={isSearching && `the first of ${found.length} found`}
-      >
-        <AddressStory
-          address={isSearching ? found[0]?.address : address}
-          network={network.id}
-          revision={world.revision}
-        />
+      <Card className="third follows" title="Address details">
+        <AddressStory address={address} network={network.id} revision={world.revision} />
       </Card>
     </div>
   );

@@ -1,16 +1,13 @@
 // The picture of a network's flows. A click on a refused one allows it; the table beside it does the same for the keyboard.
 
 import { verdictText } from '@skein/gateway-client';
-import { flowPortText, peerText, type Flow } from '@skein/share';
-import { flowMapOf, isRefused, rowHeight, type Box } from '../../model/flow-map';
+import { peerText, type Flow } from '@skein/share';
+import { flowMapOf, flowTitle, isRefused, rowHeight, type Box } from '../../model/flow-map';
 
 const width = 760;
 const boxWidth = 220;
 const maxCharacters = 26;
 const [start, end] = [boxWidth, width - boxWidth];
-
-export const flowTitle = (flow: Flow): string =>
-  `${peerText(flow.from)} to ${peerText(flow.to)}, ${flowPortText(flow)}`;
 
 export function FlowPicture(props: {
   readonly flows: readonly Flow[];

@@ -8,7 +8,8 @@ import { StateMark } from '../../components/state-mark';
 import { agoText, dateText, useNow } from '../../components/time';
 import { useInterest, useLive, useSource } from '../../gateway/live-context';
 import type { Heard, Reachability } from '../../gateway/live';
-import { byName, isSuspended, type Host, type World } from '../../model/world';
+import { healthOf } from '../../model/health';
+import { byName, type Host, type World } from '../../model/world';
 import { isLargeMatrix, ReachabilityMatrix } from './reachability-matrix';
 import '../../style/hosts.css';
 import { ListTable, RowButton } from '../../components/table';
@@ -26,16 +27,16 @@ export default function HostsView() {
       <Figures
         figures={[
           { name: 'Up', value: `${up} of ${hosts.length}`, note: gossipNote(hosts) },
-          { name: 'Endpoints', value: world.endpoints.size, note: suspendedNote(world) },
+          { name: 'Endpoints', value: world.endpoints.size, note: endpointsNote(world) },
           {
             name: 'Tested paths',
             value: reachability?.pairs.length ?? '–',
             note: pathsNote(hosts.length - up, reachability),
           },
-          { name: 'Repairs', value: repairs, note: 'of changed kernel state' },
+          { name: 'Repairs', value: repairs, note: 'of changes by other programs' },
         ]}
       />
-      <Card title="Hosts" note="committed state and latest heartbeat" end={<Permitted />}>
+      <Card title="Hosts" end={<Permitted />}>
         {actions.dialog}
         <HostTable hosts={hosts} actions={actions} />
       </Card>
@@ -82,7 +83,7 @@ function HostTable({ hosts, actions }: { readonly hosts: Host[]; readonly action
   const { world } = useLive();
   const { client } = useSource();
   const now = useNow();
-  const found = useFound(hosts, ({ name, state, vtep = '' }) => `${name} ${state} ${vtep}`);
+  const found = useFound(hosts, ({ name, state, vtep = '' }) => [name, state, vtep]);
   if (hosts.length === 0)
     return (
       <Nothing title="No hosts">
@@ -229,10 +230,11 @@ function pathsNote(downCount: number, reachability: Reachability | undefined): s
 
 function gossipNote(hosts: readonly Host[]): string {
   const blocked = hosts.filter(({ udpBlockedFrom = [] }) => udpBlockedFrom.length > 0).length;
-  return blocked === 0 ? 'committed' : `${blocked} with blocked UDP`;
+  return blocked === 0 ? '' : `${blocked} with blocked UDP`;
 }
 
-function suspendedNote(world: World): string {
-  const suspended = [...world.endpoints.values()].filter((one) => isSuspended(world, one)).length;
-  return suspended === 0 ? 'all live' : `${suspended} suspended`;
+function endpointsNote(world: World): string {
+  const others = world.endpoints.values().filter((one) => healthOf(world, one).tone !== 'good');
+  const { length } = others.toArray();
+  return length === 0 ? 'all live' : `${length} not live`;
 }

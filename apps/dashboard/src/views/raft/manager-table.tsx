@@ -13,7 +13,7 @@ import { ListTable, RowButton } from '../../components/table';
 export function ManagerTable({ raft }: { readonly raft: Raft }) {
   const { client } = useSource();
   const { mayChange, open, dialog } = useActions('admin');
-  const managers = useFound(raft.managers, (manager) => `${manager.id} ${roleWord(manager)}`);
+  const managers = useFound(raft.managers, (manager) => [manager.id, roleWord(manager)]);
   const { leaderId, lastIndex } = raft;
   const look = 'number';
   const leaderButton = ({ id, isVoter, healthy }: Manager) => (

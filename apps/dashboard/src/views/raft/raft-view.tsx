@@ -1,11 +1,12 @@
 // The live state of the managers: leader, replication of the log, elections, and tolerated failures.
 
 import { Permitted } from '../../components/actions';
-import { Card, Figures, Loading } from '../../components/card';
+import { Card, Figures } from '../../components/card';
 import { StateLine } from '../../components/state-mark';
 import { dateText, durationText, timeText } from '../../components/time';
 import { useInterest, useLive } from '../../gateway/live-context';
 import { commitRates, quorumMargin, type Election, type Raft } from '../../model/raft';
+import { bytesText } from '../../model/traffic';
 import { LineChart } from '../../components/line-chart';
 import { LogStrips } from './log-strips';
 import { ManagerTable } from './manager-table';
@@ -15,7 +16,6 @@ import '../../style/raft.css';
 export default function RaftView() {
   useInterest('raft');
   const { raft } = useLive();
-  if (raft.seenAt === 0) return <Loading />;
   const member = raft.store === 'etcd' ? 'member' : 'manager';
   return (
     <>
@@ -60,7 +60,11 @@ function RaftFigures({ raft }: { readonly raft: Raft }) {
             note: `${raft.elections.length} since this page was opened`,
           },
           { name: 'Committed', value: raft.commitIndex, note: `of ${raft.lastIndex} in the log` },
-          { name: 'Store', value: sizeText(raft.bytes), note: quotaText(raft.quotaBytes) },
+          {
+            name: 'Store',
+            value: raft.bytes === undefined ? '–' : bytesText(raft.bytes),
+            note: quotaText(raft.quotaBytes),
+          },
           {
             name: 'Tolerated failures',
             value: spare < 0 ? 'quorum lost' : spare,
@@ -77,15 +81,9 @@ function RaftFigures({ raft }: { readonly raft: Raft }) {
   );
 }
 
-function sizeText(bytes: number | undefined): string {
-  if (bytes === undefined) return '–';
-  const mib = bytes / 1_024 / 1_024;
-  return mib < 1 ? `${Math.ceil(bytes / 1_024)} KiB` : `${mib.toFixed(mib < 10 ? 1 : 0)} MiB`;
-}
-
 /** Older releases of etcd don't report theirs. */
 function quotaText(quotaBytes: number | undefined): string {
-  return quotaBytes ? `of at most ${sizeText(quotaBytes)}` : 'no known limit';
+  return quotaBytes ? `of at most ${bytesText(quotaBytes)}` : 'no known limit';
 }
 
 function Elections({ elections }: { readonly elections: readonly Election[] }) {

@@ -1,11 +1,12 @@
 // One service: its options, its warnings, and each backend with the reason why it does not serve.
 
-import type { ServiceView } from '@skein/contracts';
+import type { Backend, ServiceView } from '@skein/contracts';
 import { reasonText, serviceWarnings } from '@skein/gateway-client';
 import { formatServiceCheck } from '@skein/share';
+import { healthOf, type Health } from '../../model/health';
 import type { World } from '../../model/world';
 import { Card, Nothing } from '../../components/card';
-import { StateLine, StateMark } from '../../components/state-mark';
+import { HealthMark, StateLine } from '../../components/state-mark';
 import { ListTable } from '../../components/table';
 
 export function ServiceDetails(props: { readonly service: ServiceView; readonly world: World }) {
@@ -37,7 +38,10 @@ export function ServiceDetails(props: { readonly service: ServiceView; readonly 
             { title: 'Backend', cell: (backend) => backend.name },
             { title: 'Host', cell: ({ host }) => world.hosts.get(host)?.name ?? host },
             { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses.join(', ') },
-            { title: 'State', cell: stateOf },
+            {
+              title: 'State',
+              cell: (backend) => <HealthMark {...backendHealth(world, backend)} />,
+            },
           ]}
         />
       )}
@@ -45,7 +49,10 @@ export function ServiceDetails(props: { readonly service: ServiceView; readonly 
   );
 }
 
-function stateOf(backend: ServiceView['backends'][number]) {
-  const tone = backend.state === 'live' ? 'good' : 'bad';
-  return <StateMark tone={tone}>{reasonText(backend) ?? 'live'}</StateMark>;
+export function backendHealth(world: World, backend: Backend): Health {
+  const endpoint = world.endpoints.get(backend.endpointId);
+  const own = endpoint && healthOf(world, endpoint);
+  if (own !== undefined && own.tone !== 'good') return own;
+  // The service has reasons of its own, such as its health check.
+  return { tone: backend.state === 'live' ? 'good' : 'bad', text: reasonText(backend) ?? 'live' };
 }

@@ -11,7 +11,7 @@ import { ViewWithoutNetworks } from '../../components/no-networks';
 import { StateMark } from '../../components/state-mark';
 import { FoundTable, RowButton } from '../../components/table';
 import { DeviceCard } from './device-card';
-import { ServiceDetails } from './service-details';
+import { backendHealth, ServiceDetails } from './service-details';
 import '../../style/topology.css';
 
 /** Events are not enough: the faults of hosts cause none. */
@@ -71,7 +71,12 @@ function ServiceTable(props: {
 }
 
 function Health({ service }: { readonly service: ServiceView }) {
-  const { live, suspended } = service;
+  const { world } = useLive();
+  const { length: unwell } = service.backends.filter(
+    (backend) => backend.state === 'live' && backendHealth(world, backend).tone !== 'good',
+  );
+  const live = service.live - unwell;
+  const suspended = service.suspended + unwell;
   if (live + suspended === 0) return <StateMark tone="idle">none</StateMark>;
   const hasWarnings = serviceWarnings(service).length > 0;
   return (

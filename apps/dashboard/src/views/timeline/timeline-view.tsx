@@ -1,95 +1,124 @@
-// All past events, with a slider that shows the topology and the addresses at any earlier time.
+// The newest events, with a slider that shows the topology and the addresses at an earlier time.
 
 import { useMemo, useState } from 'react';
 import type { HistoryEvent } from '@skein/contracts';
-import { readEvents } from '../../gateway/lists';
 import { useLive } from '../../gateway/live-context';
-import { usePolled } from '../../gateway/use-polled';
 import { holdingsOf } from '../../model/address-map';
-import { joinEvents, placeOf, worldUpTo } from '../../model/past';
+import { countText } from '../../model/names-text';
+import { worldAt, type History } from '../../model/past';
 import { byName, type World } from '../../model/world';
 import { Card, Loading, Nothing } from '../../components/card';
 import { useSelection } from '../../components/selection';
+import { StateLine } from '../../components/state-mark';
 import { dateText } from '../../components/time';
 import { AddressGrid } from '../addresses/address-grid';
 import { AddressStory } from '../addresses/address-story';
-import { TopologyGraph } from '../topology/topology-graph';
-import { EventList } from './event-list';
+import { HostMap } from '../topology/host-map';
+import { EventRows } from './event-rows';
+import { useEvents } from './use-events';
 import '../../style/topology.css';
 import '../../style/addresses.css';
 import '../../style/timeline.css';
 
 const none: readonly string[] = [];
-/** Live events are appended in between. */
-const poll = { read: readEvents, everyMs: (last: unknown) => (last ? 600_000 : 2_000) };
 
 export default function TimelineView() {
-  const { world, heard } = useLive();
-  const read = usePolled('history', poll);
-  const events = useMemo(() => {
-    const live = heard.filter((each) => each.revision !== undefined) as unknown as HistoryEvent[];
-    return read?.isWhole ? joinEvents(read.events, live) : (read?.events ?? []);
-  }, [read, heard]);
-  /** Number of events up to the selected time. Undefined: all, including new ones. */
-  const [chosen, setChosen] = useState<number>();
-  const count = Math.min(chosen ?? events.length, events.length);
+  const { world } = useLive();
+  const { words, networkId } = useSelection();
+  const search = words.join(' ');
+  const history = useEvents('');
+  const found = useEvents(search || undefined);
+  /** The revision of the selected time. Undefined: now. */
+  const [at, setAt] = useState<number>();
+  const [isTooOld, setIsTooOld] = useState(false);
   const shown = useMemo(
-    () => (count === events.length ? world : worldUpTo(events, count, world)),
-    [events, count, world],
+    () => (history && at !== undefined ? worldAt(history, at) : world),
+    [history, at, world],
   );
-  const at = events[count - 1];
-  const isNow = count === events.length;
-  if (read === undefined) return <Loading />;
+  if (history === undefined) return <Loading />;
+
+  const { events, isWhole, extend } = history;
+  const laterCount = at === undefined ? 0 : events.filter(({ revision }) => revision > at).length;
+  const last = events[laterCount];
+  const go = async ({ revision }: HistoryEvent): Promise<void> => {
+    let isReached = false;
+    await extend((known) => (isReached = (known.at(-1)?.revision ?? Infinity) <= revision)).catch(
+      () => undefined,
+    );
+    setIsTooOld(!isReached);
+    if (isReached) setAt(revision);
+  };
+  const slide = (revision: number | undefined): void => {
+    setIsTooOld(false);
+    setAt(revision);
+  };
+  const moment = at === undefined ? 'Now' : last ? dateText(last.at) : 'Before the first event';
+  const listed = search ? found : history;
   return (
     <>
       <Card
         title="Time"
-        note={`${read.isWhole ? '' : 'the first '}${events.length} events`}
+        note={`${isWhole ? 'all' : 'the newest'} ${countText(events.length)} events`}
         end={
-          <button className="plain" disabled={isNow} onClick={() => setChosen(undefined)}>
+          <button className="plain" disabled={at === undefined} onClick={() => slide(undefined)}>
             Back to live
           </button>
         }
       >
         <p className="moment" aria-live="polite" data-testid="moment">
-          <b>{isNow ? 'Now' : at === undefined ? 'Before the first event' : dateText(at.at)}</b>{' '}
-          <span className="soft">revision {isNow ? world.revision : (at?.revision ?? 0)}</span>
+          <b>{moment}</b> <span className="soft">revision {at ?? world.revision}</span>
         </p>
-        <input
-          type="range"
-          min={0}
-          max={events.length}
-          value={count}
-          aria-label="Moment"
-          aria-valuetext={
-            at === undefined
-              ? 'before the first event'
-              : `after ${at.type}, revision ${at.revision}`
-          }
-          onChange={({ target }) => {
-            const place = Number(target.value);
-            setChosen(place === events.length ? undefined : place);
-          }}
-        />
+        <Slider events={events} at={at} moment={moment} isWhole={isWhole} onSlide={slide} />
+        {isTooOld && (
+          <StateLine tone="warn">The picture cannot go back as far as that event</StateLine>
+        )}
       </Card>
       <div className="grid">
-        <Card className="most" title="Topology" note={isNow ? 'now' : 'then'}>
-          <TopologyGraph world={shown} chosen={none} />
+        <Card className="third found" title="Events" note="select an event to go to its time">
+          {listed ? (
+            <EventRows key={search} list={listed} at={at} onGo={(event) => void go(event)} />
+          ) : (
+            <Loading />
+          )}
+        </Card>
+        <Card className="most" title="Topology" note={at === undefined ? 'now' : 'then'}>
+          <HostMap world={shown} focus={networkId} chosen={none} />
           <p className="soft then" data-testid="then">
             {shown.hosts.size} hosts, {shown.networks.size} networks, {shown.endpoints.size}{' '}
             endpoints
           </p>
         </Card>
-        <Card className="third found" title="Events" note="select an event to go to its time">
-          <EventList
-            events={events}
-            count={count}
-            onGo={(event) => setChosen(placeOf(events, event.revision))}
-          />
-        </Card>
       </div>
-      <PastAddresses world={shown} at={isNow ? undefined : at?.revision} />
+      <PastAddresses world={shown} at={at} />
     </>
+  );
+}
+
+/** It has a place for each known revision. The last one is the present. */
+function Slider(
+  props: Pick<History, 'events' | 'isWhole'> & {
+    readonly at: number | undefined;
+    readonly moment: string;
+    readonly onSlide: (revision: number | undefined) => void;
+  },
+) {
+  const { events, isWhole, at, moment, onSlide } = props;
+  const revisions = [
+    ...new Set([...events.map(({ revision }) => revision), ...(isWhole ? [0] : [])]),
+  ].reverse();
+  const end = revisions.length - 1;
+  return (
+    <input
+      type="range"
+      min={0}
+      max={end}
+      value={at === undefined ? end : revisions.indexOf(at)}
+      aria-label="Moment"
+      aria-valuetext={moment}
+      onChange={({ target }) =>
+        onSlide(target.valueAsNumber === end ? undefined : revisions[target.valueAsNumber])
+      }
+    />
   );
 }
 

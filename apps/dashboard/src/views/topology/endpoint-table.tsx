@@ -2,43 +2,27 @@
 
 import { attachEndpoint, detachEndpoint } from '../../actions/endpoint-actions';
 import { useSource } from '../../gateway/live-context';
-import {
-  byName,
-  containerName,
-  faultOf,
-  isSuspended,
-  networkName,
-  type Endpoint,
-  type World,
-} from '../../model/world';
+import { healthOf } from '../../model/health';
+import { endpointTexts } from '../../model/search';
+import { containerName, hostName, networkName, type Endpoint, type World } from '../../model/world';
 import { Permitted, useActions } from '../../components/actions';
 import { Card, Nothing } from '../../components/card';
-import { StateMark } from '../../components/state-mark';
+import { HealthMark } from '../../components/state-mark';
 import { FoundTable, RowButton } from '../../components/table';
 
 export function EndpointCard(props: {
   readonly world: World;
+  /** Sorted by name. */
+  readonly endpoints: readonly Endpoint[];
   /** The selected network. */
   readonly focus: string | undefined;
   readonly onChoose: (endpointId: string) => void;
 }) {
-  const { world, focus, onChoose } = props;
+  const { world, endpoints, focus, onChoose } = props;
   const { client } = useSource();
   const actions = useActions();
-  const endpoints = byName(world.endpoints.values());
   const networkOf = ({ networkId }: Endpoint) => networkName(world, networkId);
-  const hostOf = ({ host }: Endpoint) => world.hosts.get(host)?.name ?? host;
-  const textsOf = (endpoint: Endpoint) => {
-    const { name, service = '', addresses } = endpoint;
-    return [
-      name,
-      containerName(endpoint),
-      service,
-      networkOf(endpoint),
-      hostOf(endpoint),
-      ...addresses,
-    ];
-  };
+  const hostOf = ({ host }: Endpoint) => hostName(world, host);
   const buttons = (endpoint: Endpoint) => {
     const { id, name } = endpoint;
     const detach = () => actions.open(detachEndpoint(client, world, endpoint));
@@ -75,28 +59,17 @@ export function EndpointCard(props: {
           label="Endpoints"
           rows={endpoints}
           keyOf={({ id }) => id}
-          textsOf={textsOf}
+          textsOf={(endpoint) => endpointTexts(world, endpoint)}
           columns={[
             { title: 'Endpoint', cell: containerName },
             { title: 'Network', cell: networkOf },
             { title: 'Host', cell: hostOf },
             { title: 'Addresses', look: 'mono', cell: ({ addresses }) => addresses.join(', ') },
-            { title: 'State', cell: (endpoint) => stateOf(world, endpoint) },
+            { title: 'State', cell: (endpoint) => <HealthMark {...healthOf(world, endpoint)} /> },
           ]}
           buttons={buttons}
         />
       )}
     </Card>
-  );
-}
-
-function stateOf(world: World, endpoint: Endpoint) {
-  if (isSuspended(world, endpoint)) return <StateMark tone="bad">suspended</StateMark>;
-  const fault = faultOf(world, endpoint);
-  if (fault === undefined) return <StateMark tone="good">live</StateMark>;
-  return (
-    <span title={fault}>
-      <StateMark tone="bad">not programmed</StateMark>
-    </span>
   );
 }

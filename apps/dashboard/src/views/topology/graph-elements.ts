@@ -4,7 +4,8 @@ import type { ElementDefinition } from 'cytoscape';
 import type { Reachability } from '../../gateway/live';
 import { tunnelsOf, type Placement } from '../../model/placement';
 import { rateText, tunnelRate, type Rate, type Rates } from '../../model/traffic';
-import { containerName, isSuspended, networkName, type World } from '../../model/world';
+import { healthOf } from '../../model/health';
+import { containerName, networkName, type World } from '../../model/world';
 
 export interface Look {
   readonly colorOf: (networkId: string) => string;
@@ -12,6 +13,8 @@ export interface Look {
   /** Only this network is shown in full strength. */
   readonly focus: string | undefined;
   readonly chosen: readonly string[];
+  /** The ids of the endpoints that a search has found. Undefined: nothing is searched. */
+  readonly found?: ReadonlySet<string> | undefined;
   /** Traffic rates. Not shown if they are absent. */
   readonly rates?: Rates | undefined;
 }
@@ -59,11 +62,13 @@ function endpointElements(world: World, { endpoints: points }: Placement, look: 
     const { id, networkId } = endpoint;
     const position = points.get(id);
     if (position === undefined) return [];
+    const isInFocus = look.focus === undefined || look.focus === networkId;
     const classes = [
       'endpoint',
-      ...(isSuspended(world, endpoint) ? ['suspended'] : []),
+      ...(healthOf(world, endpoint).tone === 'good' ? [] : ['not-live']),
+      ...(look.found?.has(id) ? ['found'] : []),
       ...(look.chosen.includes(id) ? ['chosen'] : []),
-      ...(look.focus === undefined || look.focus === networkId ? [] : ['faded']),
+      ...((look.found?.has(id) ?? isInFocus) ? [] : ['faded']),
     ].join(' ');
     const label = `${containerName(endpoint)} · ${networkName(world, networkId)}`;
     const data = { id, label, color: look.colorOf(networkId) };

@@ -81,13 +81,17 @@ export function graphStyle(): StylesheetJson {
       },
     },
     {
-      selector: 'node.endpoint.suspended',
+      selector: 'node.endpoint.not-live',
       style: {
         shape: 'diamond',
         'background-opacity': 0,
         'border-width': 2.5,
         'border-color': 'data(color)',
       },
+    },
+    {
+      selector: 'node.endpoint.found',
+      style: { 'outline-width': 4, 'outline-color': themeColor('warn') },
     },
     {
       selector: 'node.endpoint.chosen',

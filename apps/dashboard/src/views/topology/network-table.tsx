@@ -6,8 +6,9 @@ import { createNetwork, deleteNetwork } from '../../actions/network-actions';
 import { byName, type Network, type World } from '../../model/world';
 import { Permitted, useActions } from '../../components/actions';
 import { Card } from '../../components/card';
+import { NetworkProtection } from '../../components/network-protection';
 import { NoNetworks } from '../../components/no-networks';
-import { ListTable, RowButton } from '../../components/table';
+import { FoundTable, RowButton } from '../../components/table';
 
 export function NetworkCard({ world }: { readonly world: World }) {
   const { client } = useSource();
@@ -34,14 +35,16 @@ export function NetworkCard({ world }: { readonly world: World }) {
       {networks.length === 0 ? (
         <NoNetworks />
       ) : (
-        <ListTable
+        <FoundTable
           label="Networks"
           isTall
           rows={networks}
           keyOf={({ id }) => id}
+          textsOf={({ name, subnets = [] }) => [name, ...subnets.map(({ cidr }) => cidr)]}
           columns={[
             { title: 'Network', cell: ({ name }) => name },
             { title: 'Subnets', look: 'mono', cell: subnetsAndRoutes },
+            { title: 'Policy', cell: (network) => <NetworkProtection network={network} /> },
             { title: 'VNI', look: 'number spare', cell: ({ vni }) => vni },
             { title: 'Endpoints', look: 'number', cell: ({ id }) => members.get(id)?.length ?? 0 },
           ]}

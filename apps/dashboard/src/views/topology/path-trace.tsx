@@ -2,13 +2,27 @@
 
 import { notCheckedText, SkeinError, type ReplyOf, type explainContract } from '@skein/contracts';
 import { tryConnection } from '../../actions/connection-actions';
-import { useSource } from '../../gateway/live-context';
+import { useLive, useSource } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
 import type { Endpoint } from '../../model/world';
 import { Permitted, useActions } from '../../components/actions';
 import { StateLine, StateMark } from '../../components/state-mark';
 
 type Explained = ReplyOf<typeof explainContract>;
+
+/** The other steps have names that need no translation. */
+const stepTitles: Readonly<Record<string, string>> = {
+  balancer: 'load balancer',
+  filter: 'source filter',
+  holder: 'address',
+  mtu: 'packet size',
+  plugged: 'interface',
+  probe: 'test packets',
+  programmed: 'settings of the host',
+  rows: 'forwarding entries',
+  uplink: 'way to the outside',
+};
+const titleOf = (step = ''): string => stepTitles[step] ?? step;
 
 /** Long enough for the gateway to ask the hosts on the path. */
 const limitMs = 10_000;
@@ -25,7 +39,10 @@ const poll: Poll<Explained | Error> = {
 export function PathTrace({ from, to }: { readonly from: Endpoint; readonly to: Endpoint }) {
   const { client } = useSource();
   const actions = useActions();
-  const explained = usePolled(`${from.networkId} ${from.id} ${to.id}`, poll);
+  const mayTrace = useLive().ownNetworks === undefined;
+  const explained = usePolled(mayTrace ? `${from.networkId} ${from.id} ${to.id}` : undefined, poll);
+  if (!mayTrace)
+    return <p className="soft">Only a token for the whole cluster can trace a path.</p>;
   if (explained === undefined) return <p className="soft">Checking the hosts on the path…</p>;
   if (explained instanceof Error)
     return (
@@ -34,22 +51,23 @@ export function PathTrace({ from, to }: { readonly from: Endpoint; readonly to: 
       </StateLine>
     );
   const firstWrong = explained.firstWrong ?? -1;
+  const wrong = explained.steps[firstWrong];
   return (
     <>
       <p className="verdict" role="status">
         {explained.ok ? (
           <StateMark tone="good">The path is complete</StateMark>
         ) : explained.isUnknown ? (
-          <StateMark tone="warn">Unknown: {explained.steps[firstWrong]?.step}</StateMark>
+          <StateMark tone="warn">Could not check the {titleOf(wrong?.step)}</StateMark>
         ) : (
-          <StateMark tone="bad">Broken at: {explained.steps[firstWrong]?.step}</StateMark>
+          <StateMark tone="bad">The path is broken</StateMark>
         )}
-        <span className="soft"> at revision {explained.revision}</span>
+        {wrong && <span className="reason">{wrong.detail}</span>}
       </p>
       <p className="soft">{notCheckedText}</p>
       <p>
         <Permitted>
-          <button onClick={() => actions.open(tryConnection(client, from, to))}>
+          <button className="plain" onClick={() => actions.open(tryConnection(client, from, to))}>
             Try a connection
           </button>
         </Permitted>
@@ -58,7 +76,7 @@ export function PathTrace({ from, to }: { readonly from: Endpoint; readonly to: 
       <ol className="steps" tabIndex={0} aria-label="Steps of the path">
         {explained.steps.map(({ step, ok, isUnknown, detail }, index) => (
           <li key={index} className={index === firstWrong ? 'first-wrong' : ''}>
-            <StateMark tone={ok ? 'good' : isUnknown ? 'warn' : 'bad'}>{step}</StateMark>
+            <StateMark tone={ok ? 'good' : isUnknown ? 'warn' : 'bad'}>{titleOf(step)}</StateMark>
             <span>{detail}</span>
           </li>
         ))}

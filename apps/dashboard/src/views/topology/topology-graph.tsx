@@ -5,11 +5,11 @@ import { useEffect, useMemo, useRef, useState } from 'react';
 import cytoscape, { type Core, type ElementDefinition } from 'cytoscape';
 import type { Reachability } from '../../gateway/live';
 import { networkColors } from '../../model/palette';
-import { margin, place, type Placement } from '../../model/placement';
+import { margin, place, tunnelsOf, type Placement } from '../../model/placement';
 import type { Rates } from '../../model/traffic';
 import type { World } from '../../model/world';
 import { themeColor, useThemeCount } from '../../components/theme';
-import { elementsOf } from './graph-elements';
+import { elementsOf, mostTunnels, type Look } from './graph-elements';
 import { graphStyle } from './graph-style';
 
 /** In pixels. */
@@ -21,15 +21,16 @@ const leastLabel = 17;
 const readableLabel = 10.5;
 const mostLabel = 36;
 
-export function TopologyGraph(props: {
+export default function TopologyGraph(props: {
   readonly world: World;
   readonly reachability?: Reachability | undefined;
   readonly focus?: string | undefined;
   readonly chosen: readonly string[];
+  readonly found?: Look['found'];
   readonly rates?: Rates | undefined;
   readonly onChoose?: (endpointId: string) => void;
 }) {
-  const { world, reachability, focus, chosen, rates, onChoose } = props;
+  const { world, reachability, focus, chosen, found, rates, onChoose } = props;
   const container = useRef<HTMLDivElement>(null);
   const graph = useRef<Core | null>(null);
   const former = useRef<Placement | undefined>(undefined);
@@ -44,6 +45,10 @@ export function TopologyGraph(props: {
   const placement = useMemo(
     () => (former.current = place(world, { width, height: leastHeight }, former.current)),
     [world, width],
+  );
+  const hasManyTunnels = useMemo(
+    () => !focus && tunnelsOf(world).length > mostTunnels,
+    [world, focus],
   );
   const colors = useMemo(() => networkColors(world.networks.values()), [world.networks]);
 
@@ -79,14 +84,14 @@ export function TopologyGraph(props: {
     const cy = graph.current;
     if (cy === null) return;
     const colorOf = (networkId: string) => themeColor(colors.get(networkId) ?? 'line-strong');
-    const look = { colorOf, reachability, focus, chosen, rates };
+    const look = { colorOf, reachability, focus, chosen, found, rates };
     const hosts = cy.nodes('.host').length;
     show(cy, elementsOf(world, placement, look));
     // Keeps the visible area that the user has chosen, until the number of hosts changes.
     if (cy.nodes('.host').length !== hosts) isMovedByUser.current = false;
     if (!isMovedByUser.current) fit(cy);
     sizeLabels(cy);
-  }, [world, placement, colors, reachability, focus, chosen, rates, themeCount]);
+  }, [world, placement, colors, reachability, focus, chosen, found, rates, themeCount]);
 
   useEffect(() => void graph.current?.style(graphStyle()), [themeCount]);
 
@@ -139,6 +144,11 @@ export function TopologyGraph(props: {
         style={{ height: placement.height }}
         aria-hidden="true"
       />
+      <p className="legend soft">
+        {hasManyTunnels && 'Too many tunnels to show: select a network.\n'}● endpoint: point at it
+        for its name {'  '}◇ not live {'  '}✕ host down {'  '}┄ broken, or large frames are lost
+        {rates && '   labels: traffic in both directions'}
+      </p>
     </div>
   );
 }

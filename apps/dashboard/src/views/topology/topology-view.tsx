@@ -1,25 +1,33 @@
 // The topology: hosts, their endpoints and the tunnels between them, and the path between two selected endpoints.
 
-import { useState } from 'react';
+import { useMemo, useRef, useState } from 'react';
 import { useInterest, useLive } from '../../gateway/live-context';
 import { byName, containerName, networkName, type Endpoint, type World } from '../../model/world';
 import { Card, Nothing } from '../../components/card';
 import { NetworkLegend } from '../../components/network-legend';
 import { useSelection } from '../../components/selection';
-import { tunnelsOf } from '../../model/placement';
+import { endpointTexts, search } from '../../model/search';
 import { EndpointCard } from './endpoint-table';
-import { mostTunnels } from './graph-elements';
+import { HostMap } from './host-map';
 import { NetworkCard } from './network-table';
 import { PathTrace } from './path-trace';
-import { TopologyGraph } from './topology-graph';
 import { useTraffic } from './use-traffic';
 import '../../style/topology.css';
+
+/** With more, the menu of sources has only those of the selected network. */
+const mostOptions = 1_500;
 
 export default function TopologyView() {
   useInterest('hosts');
   const { world, reachability } = useLive();
   const rates = useTraffic();
-  const { networkId, chooseNetwork } = useSelection();
+  const { networkId, chooseNetwork, words } = useSelection();
+  const endpoints = useMemo(() => byName(world.endpoints.values()), [world.endpoints]);
+  const found = useMemo(() => {
+    const matches = search(endpoints, words, (endpoint) => endpointTexts(world, endpoint));
+    return words.length === 0 ? undefined : new Set(matches.map(({ id }) => id));
+  }, [world, endpoints, words]);
+  const path = useRef<HTMLDivElement>(null);
   const focus = world.networks.get(networkId ?? '')?.id;
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const [first, second] = chosen.map((id) => world.endpoints.get(id));
@@ -33,6 +41,7 @@ export default function TopologyView() {
       first.id !== id &&
       first.networkId === next?.networkId;
     setChosen(isSecond ? [first.id, id] : [id]);
+    if (isSecond) path.current?.scrollIntoView({ block: 'center' });
   };
 
   return (
@@ -47,24 +56,29 @@ export default function TopologyView() {
           focus={focus}
           onFocus={chooseNetwork}
         />
-        <TopologyGraph
+        <HostMap
           world={world}
           reachability={reachability}
           focus={focus}
           chosen={chosen}
+          found={found}
           rates={rates}
           onChoose={choose}
         />
-        {focus === undefined && tunnelsOf(world).length > mostTunnels ? (
-          <p className="legend">Too many tunnels to show: select a network.</p>
-        ) : null}
-        <p className="legend soft">
-          ● endpoint: point at it for its name {'  '}◇ suspended: its host is down (✕) {'  '}┄ down,
-          or large frames are lost {'  '}labels: traffic in both directions, including probes
-        </p>
       </Card>
       <Card className="third" title="Path">
-        <Choice world={world} from={first} to={second} onChoose={setChosen} />
+        <Choice
+          world={world}
+          all={
+            endpoints.length <= mostOptions
+              ? endpoints
+              : endpoints.filter((one) => one.networkId === (first?.networkId ?? focus))
+          }
+          from={first}
+          to={second}
+          onChoose={setChosen}
+        />
+        <div ref={path} />
         {first === undefined || second === undefined ? (
           <Nothing title="No path selected">
             shows each step between two endpoints: addresses, hosts and forwarding entries
@@ -74,24 +88,24 @@ export default function TopologyView() {
         )}
       </Card>
       <NetworkCard world={world} />
-      <EndpointCard world={world} focus={focus} onChoose={choose} />
+      <EndpointCard world={world} endpoints={endpoints} focus={focus} onChoose={choose} />
     </div>
   );
 }
 
 function Choice(props: {
   readonly world: World;
+  readonly all: readonly Endpoint[];
   readonly from: Endpoint | undefined;
   readonly to: Endpoint | undefined;
   readonly onChoose: (chosen: readonly string[]) => void;
 }) {
-  const { world, from, to, onChoose } = props;
-  const all = byName(world.endpoints.values());
+  const { world, all, from, to, onChoose } = props;
   const targets = all.filter(
     ({ id, networkId }) => id !== from?.id && networkId === from?.networkId,
   );
   const nameOf = (endpoint: Endpoint) =>
-    `${containerName(endpoint)} · ${networkName(world, endpoint.networkId)}${endpoint.shared?.name === undefined ? '' : ` · ${endpoint.host}`}`;
+    `${containerName(endpoint)} · ${networkName(world, endpoint.networkId)}${endpoint.sharedName === undefined ? '' : ` · ${endpoint.host}`}`;
   const options = (endpoints: readonly Endpoint[]) => (
     <>
       <option value="">–</option>
