@@ -1,4 +1,4 @@
-// Makes the pictures in docs/images: `node tools/pictures.mjs`, after `./skein setup --dev`. The screenshot needs Chromium.
+// Makes the pictures in docs/images: `node tools/pictures.mjs`, after `./skein setup --dev`. The screenshot needs Chromium and root.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -72,7 +72,7 @@ writeFileSync(join(images, 'parts.svg'), diagram());
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-pictures-'));
 try {
-  execFileSync(process.execPath, ['tools/jest.mjs', 'test/dashboard/application', '--forceExit'], {
+  execFileSync(process.execPath, ['tools/jest.mjs', 'test/hosts/page.trial', '--forceExit'], {
     cwd: root,
     stdio: 'inherit',
     env: { ...process.env, SKEIN_HOME: root, SKEIN_SCREENSHOTS: folder },

@@ -1,4 +1,4 @@
-// The topology of applications with the names that Compose gives to containers. tools/pictures.mjs takes its screenshot for the docs.
+// The topology of applications with the names that Compose gives to containers.
 
 import { afterAll, beforeAll, expect, it } from '@jest/globals';
 import { Stack } from '@skein/harness';
@@ -55,7 +55,7 @@ describeWherePossible(
       await eventually(() =>
         browser.inGraph(`cy.edges().every((edge) => edge.data('label') !== '')`),
       );
-      await browser.screenshot('page');
+      await browser.screenshot('topology');
       const position = await browser.inGraph<{ x: number; y: number }>(
         `cy.nodes('[label ^= "shop-nginx-1"]').renderedPosition()`,
       );
@@ -79,7 +79,7 @@ describeWherePossible(
         .selectOption({ label: 'shop-worker-1 · shop-back' });
       await page.getByText('Checking the hosts on the path').waitFor();
       answer();
-      await page.getByText('Broken at: sandbox').waitFor();
+      await page.getByText('The path is broken').waitFor();
       await page.unrouteAll({ behavior: 'wait' });
       await page.getByText('The path is complete').waitFor();
     });
@@ -87,7 +87,7 @@ describeWherePossible(
     it('shows an error instead of an empty cluster while a list fails, and tries again', async () => {
       const { page } = browser;
       const json = { code: 'unavailable', detail: 'The registry does not answer' };
-      await page.route('**/endpoints?*', (route) => route.fulfill({ status: 503, json }));
+      await page.route('**/v1/endpoints', (route) => route.fulfill({ status: 503, json }));
       await page.reload();
       await page.getByText('The registry does not answer').waitFor();
       expect(await page.getByText(/^(Live|No endpoints|No networks)$/).count()).toBe(0);
@@ -128,6 +128,81 @@ describeWherePossible(
       await eventually(() => browser.inGraph(isReadable));
       await browser.screenshot('200-containers');
       expect(browser.faults).toEqual([]);
+    });
+
+    it('searches all networks, puts exact matches first, and marks them in the graph', async () => {
+      const { page } = browser;
+      await createNetwork(
+        stack,
+        'bank',
+        ['a-payments-cron', 'pay'].map((name) => ({ host: 'h1', name })),
+      );
+      const address = (
+        await stack.call('GET', '/v1/networks/bank/endpoints/pay')
+      ).body.addresses[0].split('/')[0];
+      await page.getByRole('searchbox').fill('pay');
+      const first = (table: string) =>
+        page
+          .getByRole('region', { name: `${table}, table` })
+          .locator('tbody tr')
+          .first();
+      await first('Endpoints').getByText('pay', { exact: true }).waitFor();
+      await eventually(() => browser.inGraph(`cy.nodes('.found').length === 2`));
+      await browser.view('Addresses');
+      await page.getByRole('button', { name: 'crm', exact: true }).click();
+      for (const search of [address, 'PAY']) {
+        await page.getByRole('searchbox').fill(search);
+        await eventually(async () =>
+          expect(await first('Addresses').textContent()).toContain(`${address}paybankh1`),
+        );
+        await page.locator('.story').getByText('pay', { exact: true }).waitFor();
+      }
+    });
+
+    it('has one verdict in all views for a container whose namespace is gone', async () => {
+      const { page } = browser;
+      const { netns } = await stack.cluster.control.call('addContainer', { name: 'teller' });
+      const labels = { 'com.docker.compose.project': 'bank' };
+      const teller = {
+        host: 'h2',
+        name: 'teller-1',
+        service: 'teller',
+        labels,
+        sandbox: { netns },
+      };
+      await stack.call('POST', '/v1/networks/bank/endpoints', teller);
+      await stack.sh(`ip netns delete ${netns.split('/').at(-1)}`);
+      await browser.view('Projects');
+      await page
+        .getByRole('row', { name: /^bank 0 of 1 live, 1 not connected/ })
+        .waitFor({ timeout: 60_000 });
+      await browser.view('Services');
+      await page.getByRole('button', { name: 'bank', exact: true }).click();
+      await page.getByRole('row', { name: /^teller-1 h2 .* not connected/ }).waitFor();
+      await page.getByRole('row', { name: /^teller .* 0 of 1 live/ }).waitFor();
+      await browser.view('Hosts');
+      await page.getByText('1 not live').waitFor();
+      await browser.view('Topology');
+      await eventually(() => browser.inGraph(`cy.nodes('.not-live').length === 1`));
+    });
+
+    it('signs in by a link in a tab that shows the page, and hides labels from that viewer', async () => {
+      const { page } = browser;
+      const { token } = (await stack.call('POST', '/v1/tokens', { name: 'linked', role: 'viewer' }))
+        .body;
+      await page.goto(`${stack.cluster.url}/#token=${token}%`);
+      await page.getByTestId('account').getByText('linked, viewer').waitFor();
+      expect(page.url()).not.toContain(token);
+      await stack.call('POST', '/v1/networks/bank/endpoints', {
+        host: 'h1',
+        name: 'safe',
+        labels: { PASSWORD: 'secret' },
+      });
+      const authorization = `Bearer ${token}`;
+      const { body } = await stack.raw('GET', '/v1/networks/bank/endpoints/safe', {
+        headers: { authorization },
+      });
+      expect(body.labels).toEqual({ PASSWORD: '(hidden)' });
     });
 
     it('says why a token does not work', async () => {

@@ -200,7 +200,7 @@ describeWherePossible(
       await view('Timeline');
       for (const [width, height] of [
         [1_366, 860],
-        [360, 740],
+        [800, 740],
       ] as const) {
         await page.setViewportSize({ width, height });
         await becomesTrue(`(() => {

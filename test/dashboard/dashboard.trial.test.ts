@@ -110,13 +110,17 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     expect(Number(await page.getByTestId('term').textContent())).toBeGreaterThan(term);
   });
 
-  it('transfers leadership after a confirmation', async () => {
+  it('transfers leadership after a confirmation, without an alarm', async () => {
     const { page } = browser;
     const button = page.getByRole('button', { name: /^Make leader/, disabled: false }).first();
     const name = String(await button.textContent()).replace('Make leader of ', '');
+    await page.getByText('Live', { exact: true }).waitFor();
+    await page.evaluate(`new MutationObserver(() => (window.hadAlarm ||= !!document.querySelector('.away')))
+      .observe(document.body, { childList: true, subtree: true })`);
     await button.click();
     await page.getByRole('button', { name: `Make ${name} leader` }).click();
     await page.locator(`[data-role=leader][data-manager=${name}]`).waitFor();
+    expect(await page.evaluate('window.hadAlarm')).toBe(false);
   });
 
   it('shows an earlier state and returns to the current one', async () => {
@@ -125,7 +129,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
       page.getByTestId('then').filter({ hasText: new RegExp(`^${text}$`) });
     await page.getByText(`${attached.length + 1} endpoints`).waitFor();
     // The slider works only when the history is loaded.
-    const created = page.getByRole('button', { name: /network\.created db/ });
+    const created = page.getByRole('button', { name: /Network created db/ });
     await created.waitFor();
     const slider = page.getByRole('slider', { name: 'Moment' });
     await slider.focus();
@@ -200,7 +204,7 @@ describeWherePossible(lacking, 'the page, in Chromium', () => {
     await browser.screenshot('domains');
   });
 
-  it.each(['Topology', 'Services', 'Flows', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
+  it.each(['Projects', 'Topology', 'Services', 'Flows', 'Raft', 'Addresses', 'Hosts', 'Timeline'])(
     'has no accessibility problems in %s, in light and dark mode, on desktop and phone',
     async (title) => {
       const { page } = await view(title);

@@ -51,7 +51,7 @@ it('takes back the verdict on a path when one of its containers is removed', asy
   await page.getByRole('combobox', { name: /^To/ }).selectOption({ label: 'job · shop' });
   await text('The path is complete').waitFor();
   await docker.engines.h2.run('rm', '-f', 'job');
-  await text(/^(Broken at: .*|No path selected)$/).waitFor();
+  await text(/^(The path is broken|No path selected)$/).waitFor();
   await browser.screenshot('removed-container');
 });
 
@@ -68,6 +68,9 @@ it('names a lost quorum with its remedy, and marks the data as old, also after a
     await page.reload();
     await notice().getByText('No quorum').waitFor();
     expect(await text(/^(Live|No networks|No endpoints)$/).count()).toBe(0);
+    for (const state of [/^m1 answers/, /^m2 silent/, /^m3 silent/])
+      await page.getByRole('row', { name: state }).waitFor();
+    expect(await docker.stack.skein('doctor')).toContain('m2 and m3 do not answer');
     await page.setViewportSize({ width: 390, height: 844 });
     await browser.screenshot('no-quorum-reloaded');
     await page.setViewportSize({ width: 1_366, height: 860 });

@@ -106,10 +106,16 @@ it.each([
   ] as const) {
     await browser.view(title);
     await page.getByRole('searchbox').fill(search);
-    const result = page.locator('tbody th, .story, .events button').getByText(found).first();
+    const result = page
+      .locator(title === 'Addresses' ? '.story' : 'tbody th, .events button')
+      .getByText(found)
+      .first();
     await eventually(async () => expect((await result.boundingBox())?.y).toBeLessThan(height - 80));
     await browser.screenshot(`search-${title}-${width}`);
   }
+  expect((await page.getByRole('link', { name: 'Sign out' }).boundingBox())?.y).toBeLessThan(
+    height,
+  );
   const hosts = page.getByRole('region', { name: 'Hosts, table' });
   expect(await hosts.getByRole('row').count()).toBe(2);
   expect(await hosts.evaluate((table) => table.scrollWidth - table.clientWidth)).toBe(0);
@@ -126,13 +132,41 @@ it('tells in the timeline what has changed, where, when and by whom', async () =
   await events.getByText('blog · mtu: 1400').waitFor();
   expect(await events.count()).toBe(50);
   await browser.screenshot('timeline');
-  await page.getByRole('button', { name: 'Show more' }).click();
+  await page.getByRole('button', { name: 'Show older' }).click();
   await events.getByText('blog-api-1 in blog').waitFor();
-  await page.getByRole('searchbox').fill('rule crm login');
+  await page.getByRole('searchbox').fill('policy crm login');
   await eventually(async () => (await events.count()) === 1);
   expect(await events.textContent()).toMatch(
     /in crm · added rule login: service=api → service=auth, 443.* \d{4}, .* by token local-admin/,
   );
+});
+
+it('begins with the newest of 21,000 events, keeps them, and finds the oldest', async () => {
+  const { page } = browser;
+  const events = page.locator('.events button');
+  await stack.call('POST', '/v1/networks', { name: 'busy', subnets: [{ cidr: '10.99.0.0/16' }] });
+  const addRecords = async (round: number, count: number): Promise<void> => {
+    const set = Array.from({ length: count }, (_, at) => ({
+      name: `r${round}-${at}.example`,
+      targets: ['192.0.2.1'],
+    }));
+    const path = '/v1/networks/busy/records';
+    await stack.ask('POST', path, {
+      records: Object.fromEntries(set.map(({ name, targets }) => [name, targets])),
+    });
+  };
+  await page.getByRole('searchbox').fill('');
+  await events.getByText('blog · mtu: 1400').waitFor();
+  await addRecords(0, 600);
+  await events.getByText('r0-599.example').waitFor();
+  await events.getByText('blog · mtu: 1400').waitFor();
+  await browser.view('Hosts');
+  for (let round = 1; round <= 18; round += 1) await addRecords(round, 600);
+  await stack.skein('host drain h3');
+  await browser.view('Timeline');
+  await events.first().getByText('Drain host').waitFor();
+  await page.getByRole('searchbox').fill('mtu 1400');
+  await events.getByText('blog · mtu: 1400').waitFor();
 });
 
 it('logs no errors to the console', () => {

@@ -58,18 +58,19 @@ describeWherePossible(
       await stack?.stop();
     });
 
-    it.each([
-      ['a desktop', 1_366, 860],
-      ['a phone', 390, 844],
-    ])('shows every host and endpoint on %s, with readable names', async (_, width, height) => {
-      await browser.page.setViewportSize({ width, height });
+    it('shows every host and endpoint with readable names, on a phone as a list', async () => {
+      const { page } = browser;
+      await page.setViewportSize({ width: 390, height: 844 });
+      await page.getByRole('row', { name: /^node-01 up \d+ of \d+ live/ }).waitFor();
+      expect(await page.locator('.graph').count()).toBe(0);
+      await browser.screenshot('large-390');
+      await page.setViewportSize({ width: 1_366, height: 860 });
       // The graph adapts to the window after a moment.
       await expectSoon(
         ({ isCut, endpoints, label }) => !isCut && endpoints === endpointCount && label > 6,
       );
       expect(await seen()).toMatchObject({ hosts: hostCount, endpoints: endpointCount });
-      await browser.screenshot(`large-${width}`);
-      await browser.page.setViewportSize({ width: 1_366, height: 860 });
+      await browser.screenshot('large-1366');
     });
 
     it('shows only the tunnels of a selected network', async () => {

@@ -98,7 +98,7 @@ describeWherePossible(
         const { page } = browser;
         const live = page.getByText('Live', { exact: true });
         page.setDefaultTimeout(120_000);
-        await page.goto(`https://${addressOf('h1')}:8480/#token=${token}`);
+        await page.goto(`https://${addressOf('h1')}:8480/#/topology?token=${token}`);
         await live.waitFor();
         await page.getByRole('row', { name: /^nginx proxy h1/ }).waitFor();
         await world.hosts.cutPower('h1');

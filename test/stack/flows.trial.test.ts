@@ -175,8 +175,9 @@ describeWherePossible(
       expect(await page.getByRole('textbox', { name: 'From' }).inputValue()).toBe('name=intruder');
       await page.keyboard.press('Escape');
       await page.getByRole('button', { name: 'Allow intruder to db, 80/tcp' }).press('Enter');
+      await page.getByText('Opens 1 flow').waitFor();
       await page.getByRole('textbox', { name: 'Ports' }).press('Enter');
-      await page.getByRole('cell', { name: 'denied, now allowed by intruder-to-db-80' }).waitFor();
+      await page.getByRole('cell', { name: 'allowed by intruder-to-db-80' }).waitFor();
       await page.getByRole('dialog').waitFor({ state: 'detached' });
       expect(await ask('intruder')).toBe('2');
       expect(browser.faults).toEqual([]);

@@ -37,3 +37,4 @@ export { benchScale, sizesOf, type ScaleReport } from './scale/bench-scale';
 export { benchServices, type ServicesReport } from './services/bench-services';
 export { runInWorld } from './world';
 export { runWorld } from './world-main';
+export { benchPage } from './page/bench-page';

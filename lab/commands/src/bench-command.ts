@@ -74,6 +74,8 @@ export async function bench(
       return (await import('./bench-kills')).benchKillsCommand(settings);
     case 'devices':
       return (await import('./bench-devices')).benchDevicesCommand(settings);
+    case 'page':
+      return (await import('./bench-page')).benchPageCommand(settings);
     case 'configuration':
       return (await import('./bench-configuration')).benchConfigurationCommand(settings);
     default:

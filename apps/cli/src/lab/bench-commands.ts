@@ -32,6 +32,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
         'runtimes',
         'kills',
         'configuration',
+        'page',
         'compose',
         'homes',
         'devices',
