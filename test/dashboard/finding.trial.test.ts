@@ -144,24 +144,17 @@ it('tells in the timeline what has changed, where, when and by whom', async () =
 it('begins with the newest of 21,000 events, keeps them, and finds the oldest', async () => {
   const { page } = browser;
   const events = page.locator('.events button');
-  await stack.call('POST', '/v1/networks', { name: 'busy', subnets: [{ cidr: '10.99.0.0/16' }] });
-  const addRecords = async (round: number, count: number): Promise<void> => {
-    const set = Array.from({ length: count }, (_, at) => ({
-      name: `r${round}-${at}.example`,
-      targets: ['192.0.2.1'],
-    }));
-    const path = '/v1/networks/busy/records';
-    await stack.ask('POST', path, {
-      records: Object.fromEntries(set.map(({ name, targets }) => [name, targets])),
-    });
-  };
+  const names = Array.from({ length: 600 }, (_, at) => `r${1_000 + at}.example`);
+  const records = names.map((name) => ({ name, targets: ['192.0.2.1'] }));
+  const change = (body: object) => stack.ask('POST', '/v1/networks/crm/records', body);
   await page.getByRole('searchbox').fill('');
   await events.getByText('blog · mtu: 1400').waitFor();
-  await addRecords(0, 600);
-  await events.getByText('r0-599.example').waitFor();
+  await change({ add: records });
+  await events.getByText('r1599.example').waitFor();
   await events.getByText('blog · mtu: 1400').waitFor();
   await browser.view('Hosts');
-  for (let round = 1; round <= 18; round += 1) await addRecords(round, 600);
+  for (let round = 1; round < 35; round += 1)
+    await change(round % 2 ? { remove: names } : { add: records });
   await stack.skein('host drain h3');
   await browser.view('Timeline');
   await events.first().getByText('Drain host').waitFor();

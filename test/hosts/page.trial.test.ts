@@ -68,7 +68,7 @@ describeWherePossible(
       await browser.screenshot('projects');
       await browser.page.getByRole('link', { name: 'shop', exact: true }).click();
       await row(/^nginx 1 of 1 live h1 80:80\/tcp/).waitFor();
-      await row(/^web 3 of 3 live h1 and h2 .* KiB\/s/).waitFor();
+      await row(/^web 3 of 3 live h1, h2 .* KiB\/s/).waitFor();
       await row(/^db 1 of 1 live h3 5432:80\/tcp .* KiB\/s/).waitFor();
       await browser.screenshot('page');
       expect(await browser.barriers()).toEqual([]);
@@ -144,7 +144,7 @@ describeWherePossible(
       await openAs('victor', '--role viewer');
       await browser.view('Flows');
       await button('shop-default').click();
-      await row(/^web.*-to-db/).waitFor();
+      await row(/^web.shop-to-db/).waitFor();
       expect(await button(/^(Switch to (allow|audit|deny)|Add|Allow|Delete|Suggest)/).count()).toBe(
         0,
       );

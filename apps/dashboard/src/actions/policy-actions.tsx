@@ -2,11 +2,12 @@
 // policy`, and each first shows the flows that it would cut or open.
 
 import type { changePolicyContract, ReplyOf, suggestPolicyContract } from '@skein/contracts';
+import { undefinedIf } from '@skein/contracts';
 import { coverageWarnings, type GatewayClient, type GetReplies } from '@skein/gateway-client';
 import { flowPortText, prefixOfPeer, ruleLine, selectorKey, selectorOfPeer } from '@skein/share';
 import type { Flow, FlowPeer, RuleText } from '@skein/share';
 import { isRefused, presentFlows } from '../model/flow-map';
-import { namesText } from '../model/names-text';
+import { namesText, withShortProjects } from '../model/names-text';
 import { noResult, type Action, type Values } from '../components/action-dialog';
 import { Effects, FlowLines, Warnings } from './policy-effects';
 
@@ -37,7 +38,18 @@ export function switchPolicy(
     verb: `Switch to ${policy}`,
     preview: () => <p>{policyTexts[policy]}</p>,
     dryRun: async () => {
-      if (policy === 'deny') return denyEffects(client, network);
+      if (policy === 'deny') {
+        const [effects, ways] = await Promise.all([
+          denyEffects(client, network),
+          waysPast(client, network),
+        ]);
+        return (
+          <>
+            {effects}
+            <Warnings texts={ways} />
+          </>
+        );
+      }
       if (former !== 'deny') return <p>No flow is cut or opened.</p>;
       const { flows } = await client.get('/v1/networks/{network}/flows', { network });
       const opened = presentFlows(flows, 'deny').filter(isRefused);
@@ -81,6 +93,14 @@ async function denyEffects(client: GatewayClient, network: string) {
   );
 }
 
+/** A token for some networks may not ask this. The switch itself closes Docker's bridge. */
+async function waysPast(client: GatewayClient, network: string): Promise<string[]> {
+  const found = await client.get(`${route}/ways-out`, { network }).catch(undefinedIf('forbidden'));
+  return (
+    found?.ways.filter(({ kind }) => kind !== 'docker_bridge').map(({ detail }) => detail) ?? []
+  );
+}
+
 /** A rule for one outside address must not let in all others. */
 function selectorText(peer: FlowPeer, end: 'from' | 'to'): string | undefined {
   const selector = selectorOfPeer(peer, end);
@@ -107,7 +127,7 @@ export function addRule(client: GatewayClient, network: string, initial: Values 
       { name: 'from', label: 'From', hint: 'such as service=web, any, outside or 192.0.2.0/24' },
       { name: 'to', label: 'To', hint: 'such as service=db or domain=api.example.com' },
       { name: 'ports', label: 'Ports', hint: 'such as 5432, 53/udp, icmp or any' },
-    ].map((field) => ({ ...field, initial: initial[field.name] ?? '' })),
+    ].map((field) => ({ ...field, initial: withShortProjects(initial[field.name] ?? '') })),
     preview: () => <p>Adds a rule to the policy of {network}.</p>,
     dryRun: async (values) =>
       Object.values(values).includes('') ? (
@@ -126,7 +146,7 @@ export function deleteRule(client: GatewayClient, network: string, rule: RuleTex
   return {
     title: `Delete rule ${rule.name}?`,
     verb: 'Delete',
-    preview: () => <p className="mono">{ruleLine(rule)}</p>,
+    preview: () => <p className="mono">{withShortProjects(ruleLine(rule))}</p>,
     dryRun: async () => <Effects {...await send(true)} />,
     progress: waiting,
     run: async () => confirmation(await send()),
@@ -151,7 +171,12 @@ export function takeSuggestion(
     verb: 'Add the rules',
     fields: rules
       .filter(({ name }) => added.includes(name))
-      .map((rule) => ({ name: rule.name, label: ruleLine(rule), isFlag: true, initial: 'yes' })),
+      .map((rule) => ({
+        name: rule.name,
+        label: withShortProjects(ruleLine(rule)),
+        isFlag: true,
+        initial: 'yes',
+      })),
     preview: () => (
       <>
         <p>{added.length === 0 ? 'The audit has seen nothing that needs a new rule.' : advice}</p>

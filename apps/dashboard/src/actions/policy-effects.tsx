@@ -5,6 +5,7 @@ import { coverageWarnings, unmatchedText } from '@skein/gateway-client';
 import type { Flow } from '@skein/share';
 import { StateLine } from '../components/state-mark';
 import { flowTitle } from '../model/flow-map';
+import { withShortProjects } from '../model/names-text';
 
 export function Effects(changed: ReplyOf<typeof changePolicyContract>) {
   const { policy, opened = [], cut = [], refused, unmatched } = changed;
@@ -55,7 +56,7 @@ export function FlowLines(props: {
 export function Warnings({ texts }: { readonly texts: readonly string[] }) {
   return texts.map((text) => (
     <StateLine key={text} tone="warn">
-      {text}
+      {withShortProjects(text)}
     </StateLine>
   ));
 }

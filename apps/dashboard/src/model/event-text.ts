@@ -2,6 +2,7 @@
 
 import type { HistoryEvent } from '@skein/contracts';
 import type { RuleText } from '@skein/share';
+import { withShortProjects } from './names-text';
 
 /** The fields of events that say what has changed, in the order in which they are shown. */
 const shownFields = [
@@ -47,7 +48,7 @@ export function eventText(
 }
 
 function ruleText({ name, from, to, ports }: RuleText): string {
-  return `rule ${name}: ${from} → ${to}, ${ports?.join(', ') ?? 'all ports'}`;
+  return `rule ${name}: ${withShortProjects(`${from} → ${to}`)}, ${ports?.join(', ') ?? 'all ports'}`;
 }
 
 function valueText(value: unknown): string {

@@ -50,8 +50,8 @@ export default function AddressesView() {
           ({ cidr, pool }) =>
             pool && (
               <p key={cidr} className="soft">
-                {cidr} has {countText(pool.available)} free addresses. In use: {heldText(pool.held)}
-                .
+                New containers can get {countText(pool.available)} addresses of {cidr}. In use:{' '}
+                {heldText(pool.held)}.
               </p>
             ),
         )}

@@ -18,6 +18,7 @@ import { StateLine, StateMark } from '../../components/state-mark';
 import { FoundTable, RowButton } from '../../components/table';
 import { useSource } from '../../gateway/live-context';
 import { usePolled, type Poll } from '../../gateway/use-polled';
+import { withShortProjects } from '../../model/names-text';
 import type { Network } from '../../model/world';
 
 const poll: Poll<Policy | undefined> = {
@@ -61,7 +62,7 @@ function Rules({ policy, network }: { readonly policy: Policy; readonly network:
       {dialog}
       <p className="verdict" data-testid="policy">
         <StateMark tone={policy.policy === 'deny' ? 'good' : 'idle'}>
-          Policy {policy.policy}
+          Policy {policy.policy}.
         </StateMark>{' '}
         <span className="soft">{policyTexts[policy.policy]}</span>
       </p>
@@ -114,11 +115,15 @@ function Rules({ policy, network }: { readonly policy: Policy; readonly network:
           isTall
           rows={policy.rules}
           keyOf={({ name }) => name}
-          textsOf={({ name, from, to, ports = [] }) => [name, from, to, ...ports]}
+          textsOf={({ name, from, to, ports = [] }) => [
+            name,
+            ...[from, to].map(withShortProjects),
+            ...ports,
+          ]}
           columns={[
             { title: 'Rule', cell: ({ name }) => name },
-            { title: 'From', look: 'mono', cell: ({ from }) => from },
-            { title: 'To', look: 'mono', cell: ({ to }) => to },
+            { title: 'From', look: 'mono wrapped', cell: ({ from }) => withShortProjects(from) },
+            { title: 'To', look: 'mono wrapped', cell: ({ to }) => withShortProjects(to) },
             { title: 'Ports', look: 'mono', cell: ({ ports }) => ports?.join(', ') ?? 'any' },
           ]}
           buttons={

@@ -122,7 +122,7 @@ type Way = 'sent' | 'received';
 function Bytes({ rates, way }: { readonly rates: readonly ServiceRate[]; readonly way: Way }) {
   return (
     <span>
-      {rateText(rates, way)} <small className="soft">{totalText(rates, way)}</small>
+      {rateText(rates, way)} <small className="soft below">{totalText(rates, way)}</small>
     </span>
   );
 }
