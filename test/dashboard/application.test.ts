@@ -146,7 +146,7 @@ describeWherePossible(
           .getByRole('region', { name: `${table}, table` })
           .locator('tbody tr')
           .first();
-      await first('Endpoints').getByText('pay', { exact: true }).waitFor();
+      await first('Endpoints').getByRole('rowheader', { name: 'pay', exact: true }).waitFor();
       await eventually(() => browser.inGraph(`cy.nodes('.found').length === 2`));
       await browser.view('Addresses');
       await page.getByRole('button', { name: 'crm', exact: true }).click();

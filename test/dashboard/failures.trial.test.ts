@@ -70,7 +70,7 @@ it('names a lost quorum with its remedy, and marks the data as old, also after a
     expect(await text(/^(Live|No networks|No endpoints)$/).count()).toBe(0);
     for (const state of [/^m1 answers/, /^m2 silent/, /^m3 silent/])
       await page.getByRole('row', { name: state }).waitFor();
-    expect(await docker.stack.skein('doctor')).toContain('m2 and m3 do not answer');
+    expect(await docker.stack.skein('doctor')).toContain('m2, m3 do not answer');
     await page.setViewportSize({ width: 390, height: 844 });
     await browser.screenshot('no-quorum-reloaded');
     await page.setViewportSize({ width: 1_366, height: 860 });

@@ -37,7 +37,7 @@ const world = worldOf({
 it('counts a container once, with the worst verdict of its networks', () => {
   expect(projectsOf(world).map(({ name, health }) => [name, health.tone, health.text])).toEqual([
     ['blog', 'bad', '0 of 1 live, 1 host down'],
-    ['shop', 'warn', '1 of 3 live, 1 stopped, 1 not connected'],
+    ['shop', 'warn', '1 of 3 live, 1 not connected, 1 stopped'],
   ]);
 });
 
