@@ -20,10 +20,17 @@ import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
 const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
 const atLeast = (atLeast: number) => ({ of: 'ratio', atLeast }) as const;
 
-function lookups(figure: string, title: string, name: string, time: number, rate: number): Figure {
+/** `queries` is a command that prints them. */
+function lookups(
+  figure: string,
+  title: string,
+  queries: string,
+  time: number,
+  rate: number,
+): Figure {
   const dnsperf = async (hosts: Hosts, { host }: Side, options: string, field: RegExp) => {
     const command = inNetworkOf('client', `dnsperf -s 127.0.0.11 -d /tmp/query ${options}`);
-    const printed = await hosts.on(host, `echo '${name} A' >/tmp/query; ${command}`);
+    const printed = await hosts.on(host, `${queries} >/tmp/query; ${command}`);
     if (!/NOERROR \d+ \(100/.test(printed)) throw new Error(`Some lookups failed: ${printed}`);
     return Number(field.exec(printed)?.[1]);
   };
@@ -152,8 +159,14 @@ const boot: Figure = {
 };
 
 export const figures: readonly Figure[] = [
-  lookups('own-name', "lookup of a container's name", 'server', 1, 1),
-  lookups('outside-name', 'lookup of an outside name', outsideName, 1.2, 0.8),
+  lookups('own-name', "lookup of a container's name", 'echo server A', 1, 1),
+  lookups(
+    'outside-name',
+    'lookups of outside names that differ',
+    `seq -f 'n%g.${outsideName} A' 9999`,
+    1.2,
+    1,
+  ),
   path(['tcp-hosts', 'between hosts', 'Swarm'], betweenHosts('open'), { rate: 1.3, time: 0.8 }),
   path(
     ['tcp-service', 'through a service address, under deny', 'Swarm'],

@@ -67,7 +67,7 @@ async function bootOutside(hosts: Hosts): Promise<void> {
   await hosts.boot(outside);
   await hosts.on(
     outside,
-    `systemd-run -q dnsmasq -k --no-resolv --address=/#/ --host-record=${outsideName},${addressOf(outside)}
+    `systemd-run -q dnsmasq -k --no-resolv --address=/#/ --address=/${outsideName}/${addressOf(outside)}
      systemd-run -q iperf3 -s; systemctl stop docker.socket docker containerd`,
   );
 }

@@ -1,4 +1,4 @@
-// Forwards DNS queries to name servers, or to Docker's resolver in a container. Identical queries
+// Forwards DNS queries to name servers. Identical queries
 // share one answer and one time limit, which also ends a query that comes back in a loop.
 
 import { randomInt } from 'node:crypto';
@@ -168,7 +168,7 @@ export function withLength(message: Buffer): Buffer {
   return Buffer.concat([length, message]);
 }
 
-function withId(message: Buffer, id: number): Buffer {
+export function withId(message: Buffer, id: number): Buffer {
   const copy = Buffer.from(message);
   copy.writeUInt16BE(id, 0);
   return copy;
@@ -177,7 +177,7 @@ function withId(message: Buffer, id: number): Buffer {
 const headerBytes = 12;
 
 /** Whether it is a response with the same id and the same question, ignoring case, which some servers change. */
-function isAnswerTo(question: Buffer, answer: Buffer): boolean {
+export function isAnswerTo(question: Buffer, answer: Buffer): boolean {
   if (answer.length < headerBytes) return false;
   if (answer.readUInt16BE(0) !== question.readUInt16BE(0)) return false;
   if ((answer.readUInt16BE(2) & 0x8000) === 0) return false;

@@ -9,8 +9,9 @@ import { clientSocket } from './bind-sockets';
 import type { Path } from './container-paths';
 import type { ContainerUpstream } from './container-upstream';
 import { daemonServers, sandboxMount } from './docker-files';
+import { EngineClient } from './engine-client';
 import type { EngineNames } from './engine-names';
-import { Forwarder, type Via } from './forwarder';
+import type { Via } from './forwarder';
 import { NamesWait } from './names-wait';
 import { engineResolver, exemptSource, redirectedPort, redirectQueries } from './query-redirect';
 import type { QueryRedirect } from './query-redirect';
@@ -49,8 +50,6 @@ export interface SandboxResolverOptions extends ResolverOptions {
 const lookEveryMs = 2;
 /** After this, the namespace is looked for only at each check. */
 const joinLimitMs = 30_000;
-/** Docker's resolver waits 4 s for each of up to three servers. */
-const engineTimeoutMs = 12_500;
 
 export class SandboxResolver {
   readonly #options: SandboxResolverOptions;
@@ -63,6 +62,7 @@ export class SandboxResolver {
   /** Each undoes a step of opening. */
   #closers: (() => void)[] = [];
   #daemonServers: readonly string[] = [];
+  #engine: EngineClient | undefined;
   #redirect: QueryRedirect | undefined;
   /** Set while Docker's resolver is guarded. */
   #mark: number | undefined;
@@ -135,8 +135,11 @@ export class SandboxResolver {
   #guardEngine(): void {
     if (this.#redirect === undefined) return;
     const mark = this.#options.isLimited() ? this.#options.mark() : undefined;
-    if (mark !== this.#mark) this.#redirect.guardEngine(mark);
+    if (mark === this.#mark) return;
+    this.#redirect.guardEngine(mark);
     this.#mark = mark;
+    // A socket from before lacks the mark.
+    if (mark !== undefined) this.#engine?.close();
   }
 
   #followServers(): void {
@@ -151,12 +154,11 @@ export class SandboxResolver {
     this.#closers.push(() => closeSync(namespace));
     const netns = `/proc/self/fd/${namespace}`;
     const to = () => ({ address: engineResolver, port: resolverPort, mark: this.#mark });
-    const engine = new Forwarder({
-      servers: () => [engineResolver],
-      timeoutMs: engineTimeoutMs,
-      endsStreams: true,
-      open: (via) => inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to())),
-    });
+    const engine = new EngineClient((via) =>
+      inNamespace(libc, netns, () => clientSocket(libc, via, exemptSource, to())),
+    );
+    this.#engine = engine;
+    this.#closers.push(() => engine.close());
     const upstreams = upstreamsIn(netns, engine);
     this.upstreams = upstreams;
     this.#daemonServers = daemonServers(libc, dockerSocket);

@@ -365,7 +365,10 @@ export class DockerPlugin implements Part, RuntimeAnswers {
       await endpoints.detach({ endpointId: instead, network, waitMs: programWaitMs }, deadline);
     if (name !== undefined) await this.#endAbandonedStart(network, name);
     const guess = () =>
-      engine?.starting.find(endpoints.idleContainers(network), !endpoints.cluster.hasManager);
+      engine?.starting.find(
+        engine.ownStarts.candidates(network, endpoints.idleContainers(network)),
+        !endpoints.cluster.hasManager,
+      );
     const found = name === undefined ? await guess() : [{ name }];
     const asker = {
       containers: found === 'booting' ? undefined : found,
@@ -401,7 +404,8 @@ export class DockerPlugin implements Part, RuntimeAnswers {
   async #plug(id: string, deadline: TimeLimit): Promise<void> {
     const network = this.#plugin.pluginState.holds.get(id)?.network;
     if (network === undefined) return;
-    await this.#demandCluster();
+    const engine = await this.#demandCluster();
+    engine?.ownStarts.addressed(network, this.#askers.get(id)?.containers);
     const request = { ...engineFields, ...this.#askers.get(id), endpointId: id, network };
     await this.options.endpoints.waitUntilPlugged(request, deadline).catch((thrown: unknown) => {
       const { code, message } = SkeinError.from(thrown);

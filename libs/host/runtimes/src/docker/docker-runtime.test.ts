@@ -3,6 +3,7 @@
 
 import { afterEach, beforeEach, expect, it, jest } from '@jest/globals';
 import { systemTime } from '@skein/machine';
+import { OwnStarts } from './own-starts';
 import { DockerRuntime, type DockerRuntimeOptions } from './docker-runtime';
 import type { EngineEvent } from './engine-api';
 
@@ -26,6 +27,7 @@ beforeEach(() => {
     NetworkSettings: { Networks: [attachment], SandboxKey: '', Ports: [] },
   });
   runtime = new DockerRuntime({
+    ownStarts: new OwnStarts(),
     api: { container },
     events: () => unread,
     time: systemTime,

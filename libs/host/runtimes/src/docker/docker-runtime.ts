@@ -2,7 +2,6 @@
 
 import { constants } from 'node:os';
 import type { ClusterSide } from '@skein/agent';
-import { Mutex } from '@skein/basics';
 import { projectNameOf } from '@skein/share';
 import type { Container, ListedContainer } from '../containers/container';
 import { inLanes } from '../containers/lanes';
@@ -12,6 +11,7 @@ import { containerOf, holdOf, listedContainerOf, type DockerContainer } from './
 import type { DockerPorts } from './docker-ports';
 import type { ContainerSummary, EngineApi, EngineEvent, Inspection } from './engine-api';
 import { holdsWithSettings } from './hold-settings';
+import type { OwnStarts } from './own-starts';
 import type { EngineNetwork, PluginState } from './plugin-core';
 import { StopSignals } from './stop-signals';
 
@@ -19,6 +19,7 @@ export interface DockerRuntimeOptions extends Pick<DockerPorts, 'sandboxes' | 't
   readonly api: EngineApi;
   /** Has connections of its own, since a start takes long and must not delay the reports. */
   readonly startApi: EngineApi;
+  readonly ownStarts: OwnStarts;
   /** Returns the engine's events, without those that concern only the plugin. */
   readonly events: (signal: AbortSignal) => AsyncIterable<EngineEvent>;
   readonly cluster: Pick<ClusterSide, 'share' | 'committed'>;
@@ -48,7 +49,6 @@ const idleStates = ['created', 'exited', 'restarting'];
 export class DockerRuntime implements Runtime<DockerContainer> {
   /** Docker 20.10 does not answer while a container is paused in the middle of its health check. */
   readonly mayHangOnPaused = true;
-  readonly #oneStartAtATime = new Mutex();
   readonly #signals = new StopSignals();
 
   constructor(private readonly options: DockerRuntimeOptions) {}
@@ -107,13 +107,10 @@ export class DockerRuntime implements Runtime<DockerContainer> {
     return failed;
   }
 
-  /**
-   * One at a time: before Docker 29, the request for an address does not name its container. Two
-   * that start together could get each other's addresses (P16).
-   */
-  start({ id, failedStart }: Container): Promise<boolean> {
-    const { startApi } = this.options;
-    return this.#oneStartAtATime.pass(async () => {
+  start(container: Container): Promise<boolean> {
+    const { startApi, ownStarts } = this.options;
+    const { id, failedStart } = container;
+    return ownStarts.run(container, async () => {
       if ((await startApi.container(id))?.State.Error !== failedStart?.error) return false;
       await startApi.startContainer(id);
       return true;

@@ -27,6 +27,7 @@ import { deviceOfBridge, EngineApi, engineIdsOf } from './engine-api';
 import type { ContainerSummary, EngineEvent } from './engine-api';
 import { driverName, isLateBound, namedNetwork } from './plugin-core';
 import type { EngineNetwork, Hold, PluginState } from './plugin-core';
+import { OwnStarts } from './own-starts';
 import { StartingContainers } from './starting-containers';
 import { restoreSwarmPlugin } from './swarm-plugin';
 
@@ -61,6 +62,7 @@ export class EngineLink implements Part {
   /** For requests that must not wait for others. */
   readonly promptApi: EngineApi;
   readonly starting: StartingContainers;
+  readonly ownStarts = new OwnStarts();
   readonly leftovers: DockerLeftovers;
   readonly leftoverSearch: LeftoverSearch;
   readonly networks: DockerNetworks;
@@ -94,6 +96,7 @@ export class EngineLink implements Part {
     const runtime = (this.#runtime = new DockerRuntime({
       api: this.#api,
       startApi: new EngineApi(connectToEngine()),
+      ownStarts: this.ownStarts,
       events: (signal) => this.#events(signal),
       bridge: () => this.#bridge,
       cluster,
