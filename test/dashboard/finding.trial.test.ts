@@ -134,7 +134,7 @@ it('tells in the timeline what has changed, where, when and by whom', async () =
   await browser.screenshot('timeline');
   await page.getByRole('button', { name: 'Show older' }).click();
   await events.getByText('blog-api-1 in blog').waitFor();
-  await page.getByRole('searchbox').fill('policy crm login');
+  await page.getByRole('searchbox').fill('in crm · added rule login:');
   await eventually(async () => (await events.count()) === 1);
   expect(await events.textContent()).toMatch(
     /in crm · added rule login: service=api → service=auth, 443.* \d{4}, .* by token local-admin/,

@@ -131,6 +131,31 @@ describeWherePossible(
       await browser.page.keyboard.press('Escape');
     });
 
+    it('keeps its network through a reload, and writes the project into a rule that is typed', async () => {
+      await browser.page.reload();
+      await button('Add a rule').click();
+      await dialog().getByLabel('From').fill('worker');
+      await dialog().getByLabel('To', { exact: true }).fill('db');
+      await dialog().getByLabel('Ports').fill('81');
+      await dialog()
+        .getByText('from service=worker,project=shop to service=db,project=shop')
+        .waitFor();
+      await confirm('Allow');
+    });
+
+    it('does not delete a rule that somebody has changed since it was shown', async () => {
+      await button('Delete rule worker.shop-to-db.shop-81').click();
+      await dialog().getByText('port 81').waitFor();
+      await world.on(
+        'h1',
+        'skein policy allow shop-default --name worker.shop-to-db.shop-81 --from worker --to db --port 82',
+      );
+      await dialog().getByRole('button', { name: 'Delete', exact: true }).click();
+      await dialog().getByText('Somebody has changed this meanwhile').waitFor();
+      await dialog().getByText('port 82').waitFor();
+      await confirm('Delete');
+    });
+
     it('says that the rules of a network go with it, and asks for the end of its policy', async () => {
       await browser.view('Topology');
       await button('Delete network shop-default').click();
@@ -163,6 +188,13 @@ describeWherePossible(
       await page.getByRole('searchbox').fill('blog');
       await page.getByText('No events').waitFor();
       await page.getByText('Live', { exact: true }).waitFor();
+    });
+
+    it('lets such a token switch its policy by a command too, and check its networks', async () => {
+      const options = '--role operator --network shop-default --json';
+      const { token } = JSON.parse(await world.on('h1', `skein token create erin ${options}`));
+      const asErin = `export SKEIN_TOKEN=${token}; skein network update shop-default --policy deny`;
+      expect(await world.on('h1', `${asErin} 2>&1; skein doctor || true`)).not.toContain('denied');
     });
 
     it('fits each view on a laptop and on a phone', async () => {

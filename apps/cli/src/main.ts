@@ -1,7 +1,7 @@
 // The `skein` command. Parses the command line, runs the command, and converts errors to messages and exit codes.
 
 import { runMain } from '@skein/telemetry';
-import { stdout } from '@skein/machine';
+import { stderr, stdout } from '@skein/machine';
 import { CommanderError } from 'commander';
 import { isUsageFault, refuseByThrowing } from './output/usage';
 import { makeProgram } from './program';
@@ -12,7 +12,8 @@ const usageExit = 2;
 stdout.on('error', (error: NodeJS.ErrnoException) => {
   // The reader of the output has exited, for example `head`.
   if (error.code === 'EPIPE') process.exit(0);
-  throw error;
+  stderr.line(`error: Cannot write the output: ${error.message}`);
+  process.exit(1);
 });
 
 /** Resolves when the command has ended. */

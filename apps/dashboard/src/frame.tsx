@@ -35,7 +35,14 @@ export function Frame(props: {
   const state = useLive();
   const { refusal } = state;
   const { name } = usePlace();
-  const [networkId, chooseNetwork] = useState<string>();
+  // The URL names a project in that view, and the chosen network in all others.
+  const project = view.path === 'projects' ? name : undefined;
+  const { networks } = state.world;
+  const network = project ? undefined : networks.values().find((one) => one.name === name);
+  const linkTo = (path: string, chosen?: string): string =>
+    path === 'projects' || chosen === undefined ? `#/${path}` : `#/${path}/${chosen}`;
+  const chooseNetwork = (id = ''): void =>
+    window.location.replace(linkTo(view.path, networks.get(id)?.name));
   const [search, setSearch] = useState('');
   // Typing stays quick while a long list is searched.
   const searched = useDeferredValue(search);
@@ -49,7 +56,7 @@ export function Frame(props: {
     isFirst.current = false;
     main.current?.scrollTo(0, 0);
     setSearch('');
-  }, [view, name]);
+  }, [view, project]);
   useEffect(() => {
     if (refusal !== undefined) onLeave(refusal);
   }, [refusal, onLeave]);
@@ -73,7 +80,7 @@ export function Frame(props: {
             value={search}
             onChange={({ target }) => setSearch(target.value)}
           />
-          <SelectionContext value={{ networkId, chooseNetwork, words }}>
+          <SelectionContext value={{ networkId: network?.id, chooseNetwork, words }}>
             {props.children}
           </SelectionContext>
         </div>
@@ -84,7 +91,11 @@ export function Frame(props: {
         </div>
         <nav aria-label="Views">
           {views.map(({ path, title, Icon }) => (
-            <a key={path} href={`#/${path}`} aria-current={path === view.path ? 'page' : undefined}>
+            <a
+              key={path}
+              href={linkTo(path, network?.name)}
+              aria-current={path === view.path ? 'page' : undefined}
+            >
               <Icon /> {title}
             </a>
           ))}

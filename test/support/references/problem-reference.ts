@@ -8,8 +8,12 @@ const head = `# Problems
 
 These are all problems that Skein can tell of. [Troubleshooting](../guides/troubleshooting.md) shows how to read and mute them. \`skein doctor\` prints each with its remedy, and ends with 5 if one is \`broken\`.`;
 
-function rowOf(code: string, { severity = 'warning', text }: ProblemKind): string {
-  return `| \`${code}\` | ${severity} | ${text} |`;
+function rowOf(code: string, kind: ProblemKind): string {
+  const { severity = 'warning', text, remedy } = kind;
+  // The others have their remedy in their message, or as steps.
+  const isTold =
+    'facts' in kind || kind.steps !== undefined || /[`;]/.test(JSON.stringify(kind.message));
+  return `| \`${code}\` | ${severity} | ${isTold ? text : `${text} ${remedy}`} |`;
 }
 
 export function problemReference(): string {

@@ -18,8 +18,8 @@ export async function examineCluster(api: Api, isHost = false): Promise<Finding[
     gateway(api),
     token(api),
     examined('readiness', () => readiness(api), 'not_ready'),
-    examined('managers', () => managers(api)),
-    examined('ipam', () => ipam(api)),
+    examined('managers', () => managers(api).catch(unlessForbidden)),
+    examined('ipam', () => ipam(api).catch(unlessForbidden)),
     examined('registry', () => registry(api, isHost)),
   ]);
   const findings = [...authorityFindings(api.address.ca, Date.now()), ...ofGateway];
@@ -37,6 +37,12 @@ export async function examined(
   } catch (thrown) {
     return [failed(check, id, { error: failureText(thrown) })];
   }
+}
+
+/** A token for some networks gets only the problems of those. */
+function unlessForbidden(thrown: unknown): Finding[] {
+  if (SkeinError.from(thrown).code === 'forbidden') return [];
+  throw thrown;
 }
 
 function failureText(thrown: unknown): string {

@@ -7,7 +7,10 @@ import type { Api } from '../client/api';
 
 /** Never rejects. */
 export async function wayOutWarnings(api: Api, network: string): Promise<string[]> {
-  return wayOutTexts(await readWays(api, network)).map((text) => printableLine(text));
+  const found = await readWays(api, network);
+  // A token for some networks may not learn of the others.
+  if (found instanceof SkeinError && found.code === 'forbidden') return [];
+  return wayOutTexts(found).map((text) => printableLine(text));
 }
 
 /** Tells of the containers that leave past the network's egress hosts. Never rejects. */

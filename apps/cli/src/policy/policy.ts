@@ -2,12 +2,11 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { colors, counted } from '@skein/cli-output';
-import { unmatchedText } from '@skein/gateway-client';
+import { unmatchedText, withProjects } from '@skein/gateway-client';
 import { isDeviceKey, policyFileText, ruleLine } from '@skein/share';
 import type { Session } from '../framework/session';
 import { downHostAdvice } from '../output/network-hosts';
 import { coverageNotes, flowTable } from './flows';
-import { withProjects } from './rule-projects';
 import { invalidOption } from '../framework/invalid-field';
 import { causeText, warn } from '../output/texts';
 
@@ -46,7 +45,8 @@ export async function exportRules({ api, out }: Session, network: string) {
 export async function allow(session: Session, network: string, options: AllowOptions) {
   const { name, from, to, port: ports, ...query } = options;
   const sides = { from: only('from', from), to: only('to', to) };
-  const body = { name, ...(await withProjects(session, network, sides)), ports };
+  const asking = { api: session.api, note: (text: string) => session.out.note(text) };
+  const body = { name, ...(await withProjects(asking, network, sides)), ports };
   await show(session, options, session.api.post(`${route}/rules`, body, { network, ...query }));
 }
 

@@ -2,10 +2,15 @@
 // policy`, and each first shows the flows that it would cut or open.
 
 import type { changePolicyContract, ReplyOf, suggestPolicyContract } from '@skein/contracts';
-import { undefinedIf } from '@skein/contracts';
-import { coverageWarnings, type GatewayClient, type GetReplies } from '@skein/gateway-client';
+import { SkeinError, undefinedIf } from '@skein/contracts';
+import {
+  coverageWarnings,
+  withProjects,
+  type GatewayClient,
+  type GetReplies,
+} from '@skein/gateway-client';
 import { flowPortText, prefixOfPeer, ruleLine, selectorKey, selectorOfPeer } from '@skein/share';
-import type { Flow, FlowPeer, RuleText } from '@skein/share';
+import type { Flow, FlowPeer } from '@skein/share';
 import { isRefused, presentFlows } from '../model/flow-map';
 import { namesText, withShortProjects } from '../model/names-text';
 import { noResult, type Action, type Values } from '../components/action-dialog';
@@ -33,14 +38,17 @@ export function switchPolicy(
   { network, policy: former }: Policy,
   policy: Policy['policy'],
 ): Action {
+  /** The rules that the operator has seen the effects of. */
+  let seen: Policy | undefined;
   return {
     title: `Switch ${network} to ${policy}?`,
     verb: `Switch to ${policy}`,
     preview: () => <p>{policyTexts[policy]}</p>,
     dryRun: async () => {
+      seen = await client.get(route, { network });
       if (policy === 'deny') {
         const [effects, ways] = await Promise.all([
-          denyEffects(client, network),
+          denyEffects(client, seen),
           waysPast(client, network),
         ]);
         return (
@@ -62,14 +70,15 @@ export function switchPolicy(
     },
     progress: waiting,
     run: async () => {
+      if ((await client.get(route, { network })).revision !== seen?.revision)
+        throw new SkeinError('precondition_failed', 'The rules have changed');
       const { behind = [] } = await client.patch('/v1/networks/{network}', { policy }, { network });
       return confirmation({ behind });
     },
   };
 }
 
-async function denyEffects(client: GatewayClient, network: string) {
-  const { rules } = await client.get(route, { network });
+async function denyEffects(client: GatewayClient, { network, rules }: Policy) {
   const { refused } = await client.post(route, { rules }, { network, dryRun: true });
   if (refused?.collected !== 'all')
     return (
@@ -118,8 +127,20 @@ export function allowFlow(client: GatewayClient, network: string, flow: Flow): A
 }
 
 export function addRule(client: GatewayClient, network: string, initial: Values = {}): Action {
-  const send = ({ from = '', to = '', ports = '' }: Values, dryRun?: true, key?: string) =>
-    client.post(`${route}/rules`, { from, to, ports: [ports] }, { network, dryRun }, key);
+  const send = async ({ from = '', to = '', ports = '' }: Values, dryRun?: true, key?: string) => {
+    const notes: string[] = [];
+    const sides = await withProjects({ api: client, note: (text) => notes.push(text) }, network, {
+      from,
+      to,
+    });
+    const changed = await client.post(
+      `${route}/rules`,
+      { ...sides, ports: [ports] },
+      { network, dryRun },
+      key,
+    );
+    return { ...changed, notes };
+  };
   return {
     title: 'Add a rule',
     verb: 'Allow',
@@ -140,16 +161,22 @@ export function addRule(client: GatewayClient, network: string, initial: Values 
   };
 }
 
-export function deleteRule(client: GatewayClient, network: string, rule: RuleText): Action {
-  const send = (dryRun?: true) =>
-    client.delete(`${route}/rules`, { network, names: rule.name, dryRun });
+export function deleteRule(client: GatewayClient, network: string, name: string): Action {
+  const values = { network, names: name };
+  /** That of the rules which the operator has seen. */
+  let revision = 0;
   return {
-    title: `Delete rule ${rule.name}?`,
+    title: `Delete rule ${name}?`,
     verb: 'Delete',
-    preview: () => <p className="mono">{withShortProjects(ruleLine(rule))}</p>,
-    dryRun: async () => <Effects {...await send(true)} />,
+    preview: () => null,
+    dryRun: async () => {
+      const changed = await client.delete(`${route}/rules`, { ...values, dryRun: true });
+      revision = changed.revision;
+      return <Effects {...changed} rule={changed.removed[0]} />;
+    },
     progress: waiting,
-    run: async () => confirmation(await send()),
+    run: async () =>
+      confirmation(await client.unlessChanged(revision).delete(`${route}/rules`, values)),
   };
 }
 

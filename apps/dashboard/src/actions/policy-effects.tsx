@@ -2,17 +2,20 @@
 
 import type { changePolicyContract, ReplyOf } from '@skein/contracts';
 import { coverageWarnings, unmatchedText } from '@skein/gateway-client';
-import type { Flow } from '@skein/share';
+import { ruleLine, type Flow } from '@skein/share';
 import { StateLine } from '../components/state-mark';
 import { flowTitle } from '../model/flow-map';
 import { withShortProjects } from '../model/names-text';
 
-export function Effects(changed: ReplyOf<typeof changePolicyContract>) {
-  const { policy, opened = [], cut = [], refused, unmatched } = changed;
+export function Effects(
+  changed: ReplyOf<typeof changePolicyContract> & { readonly notes?: string[] },
+) {
+  const { policy, opened = [], cut = [], refused, unmatched, rule, notes = [] } = changed;
   const [opens, cuts] =
     policy === 'deny' ? ['Opens', 'Cuts'] : ['Under deny, opens', 'Under deny, cuts'];
   const isPartial = refused?.collected === 'denied' && changed.removed.length > 0;
   const warnings = [
+    ...notes,
     ...unmatched.map(unmatchedText),
     ...(isPartial
       ? ['Allowed connections are known only while they are open, so this may cut others too']
@@ -21,6 +24,7 @@ export function Effects(changed: ReplyOf<typeof changePolicyContract>) {
   ];
   return (
     <>
+      {rule && <p className="mono">{withShortProjects(ruleLine(rule))}</p>}
       {opened.length + cut.length === 0 && <p>No flow that was seen lately is cut or opened.</p>}
       <FlowLines title={opens} flows={opened} />
       <FlowLines title={cuts} flows={cut} />

@@ -50,6 +50,9 @@ type Phase =
   | { readonly kind: 'done'; readonly result: ReactNode };
 
 const noErrors: FieldErrors = new Map();
+const staleErrors: FieldErrors = new Map([
+  ['', 'Somebody has changed this meanwhile. Read it again.'],
+]);
 /** A dry run waits for this pause in the typing. */
 const typingPauseMs = 300;
 
@@ -116,7 +119,11 @@ export function ActionDialog(props: { readonly action: Action; readonly onClose:
       else setPhase({ kind: 'done', result });
     } catch (thrown) {
       const names = fields.map(({ name }) => name);
-      setPhase({ kind: 'asking', errors: errorsByField(SkeinError.from(thrown), names) });
+      const error = SkeinError.from(thrown);
+      const isStale = error.code === 'precondition_failed';
+      setPhase({ kind: 'asking', errors: isStale ? staleErrors : errorsByField(error, names) });
+      // New values repeat the dry run.
+      if (isStale) setValues({ ...values });
     }
   };
   const close = () => dialog.current?.close();

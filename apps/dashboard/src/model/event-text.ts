@@ -4,6 +4,8 @@ import type { HistoryEvent } from '@skein/contracts';
 import type { RuleText } from '@skein/share';
 import { withShortProjects } from './names-text';
 
+const maxSearchLength = 256;
+
 /** The fields of events that say what has changed, in the order in which they are shown. */
 const shownFields = [
   'path',
@@ -58,4 +60,17 @@ function valueText(value: unknown): string {
     .filter(([field]) => field !== 'revision')
     .map(([field, inner]) => `${field}: ${valueText(inner)}`)
     .join(', ');
+}
+
+/** The rows have these words, and the stored events do not. Each stands for its value. */
+const wordsOfRows = new Map([
+  ['rule', 'policy'],
+  ['manager', 'root'],
+  ...['a', 'by', 'in', 'on', '·', '→'].map((word) => [word, ''] as const),
+]);
+
+/** Returns the search that finds the events whose rows have these words. */
+export function eventSearch(words: readonly string[]): string {
+  const stored = words.map((word) => (wordsOfRows.get(word) ?? word).replace(/[:,]$/, ''));
+  return (stored.join(' ').trim() || words.join(' ')).slice(0, maxSearchLength);
 }

@@ -21,9 +21,9 @@ export function SignIn(props: {
           <Mark /> Skein
         </h1>
         <p className="soft">
-          Enter an API token. <code>./skein up</code> and <code>./skein demo</code> print a link
-          that contains one; it is also in <code>.skein/client.json</code>. The token is only kept
-          in this browser tab.
+          Enter a token from <code>skein token create NAME --role operator</code>. For a local
+          cluster, <code>./skein up</code> prints a link with one. The token is only kept in this
+          browser tab.
         </p>
         <label>
           Token

@@ -41,8 +41,8 @@ export const scopedRoutes: Readonly<Record<string, ScopedRoute>> = {
   },
   updateNetwork: {
     // The other options give its containers more of the hosts, or of their networks.
-    check: ({ policy: _, ...others }: Record<string, unknown>) => {
-      if (Object.values(others).some((value) => value !== undefined))
+    check: ({ policy: _, labels = {}, ...others }: { policy?: string; labels?: object }) => {
+      if ([...Object.values(others), ...Object.values(labels)].some((value) => value !== undefined))
         throw notForNetworks('change another option than the policy');
     },
   },

@@ -9,7 +9,7 @@ import { familyOf, SOCK } from './codec';
 import { getConnections, parseConnection } from './connection-messages';
 import { pairKey } from './learned-maps';
 import { inNamespace, loadLibc, openSocket, type Libc } from './libc';
-import { getLink, loopbackIndex, parseLinkBytes, type LinkBytes } from './link-messages';
+import { getLinkBytes, loopbackIndex, parseLinkBytes, type LinkBytes } from './link-messages';
 import { NETLINK, NetlinkSocket } from './netlink-socket';
 import { forwardChainsOf } from './nftables-messages';
 import { OpenNamespace } from './open-namespace';
@@ -45,7 +45,7 @@ export function interfacesOf(sandbox: string): Promise<SandboxInterface[] | null
 
 /** Only a container's own end of its veth counts the packets that the fast path has delivered. */
 export function linkBytesOf(sandbox: string): Promise<LinkBytes[] | null> {
-  return inspect(sandbox, (namespace) => namespace.socket.list(getLink(), parseLinkBytes));
+  return inspect(sandbox, (namespace) => namespace.socket.list(getLinkBytes, parseLinkBytes));
 }
 
 /** Each namespace has its own count, and all have the same limit. Null if it tracks none. */

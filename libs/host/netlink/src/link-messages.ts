@@ -235,6 +235,9 @@ export function getOtherEnd({ peerIndex, peerNamespaceId }: FoundLink): Request 
   return { type, buffers: [...buffers, ...target], tolerates: [ENODEV, EINVAL] };
 }
 
+/** Unlike `getLink`, it asks for the statistics. */
+export const getLinkBytes: Request = { type: RTM.GETLINK, buffers: buffersOf(0) };
+
 export interface LinkBytes {
   readonly mac: string;
   readonly receivedBytes: number;
@@ -244,8 +247,9 @@ export interface LinkBytes {
 export function parseLinkBytes(body: Buffer): LinkBytes {
   const found = new Attributes(body, ifinfomsgBytes);
   // As `struct rtnl_link_stats64`: packets received and sent, and then bytes.
-  const stats = Uint8Array.from(found.bytes(IFLA.STATS64) ?? []);
-  const [, , received = 0n, sent = 0n] = new BigUint64Array(stats.buffer);
+  const stats = found.bytes(IFLA.STATS64);
+  if (stats === undefined) throw new Error('the kernel has sent no statistics of a link');
+  const [, , received, sent] = new BigUint64Array(Uint8Array.from(stats).buffer);
   const mac = found.mac(IFLA.ADDRESS) ?? '';
   return { mac, receivedBytes: Number(received), sentBytes: Number(sent) };
 }

@@ -10,7 +10,11 @@ export const alertUrlSchema = z
   .string()
   .trim()
   .max(2_000)
-  .pipe(z.url({ protocol: /^https?$/i, error: 'expected a URL that begins with https://' }));
+  .pipe(z.url({ protocol: /^https?$/i, error: 'expected a URL that begins with https://' }))
+  .refine(
+    (url) => !/^[^/]*\/\/[^/]*%(?![\da-f]{2})/i.test(url),
+    'write a % in the password as %25',
+  );
 
 export const alertSpecSchema = z.strictObject({
   name: anyCaseNameSchema,

@@ -10,3 +10,4 @@ export { ratesBetween, wayKey } from './traffic-rates';
 export { quorumAmong } from './replica-quorum';
 export { coverageWarnings, unmatchedText, verdictText } from './flow-text';
 export { serviceRates, type ServiceRate } from './service-rates';
+export { withProjects } from './rule-projects';

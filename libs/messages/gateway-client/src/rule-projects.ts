@@ -5,28 +5,30 @@ import { listed, tryOr } from '@skein/basics';
 import type { ServiceView } from '@skein/contracts';
 import { isGroup, parseSelector, projectLabel, projectOf, projectSuffix } from '@skein/share';
 import { selectorKey, type GroupSelector } from '@skein/share';
-import type { Session } from '../framework/session';
+import type { GatewayClient } from './client';
+
+interface Asking {
+  readonly api: Pick<GatewayClient, 'get' | 'list'>;
+  /** Gets a warning for the user. */
+  readonly note: (text: string) => void;
+}
 
 type Sides = Readonly<Record<'from' | 'to', string>>;
 
 const maxNamed = 10;
 
-export async function withProjects(
-  session: Session,
-  network: string,
-  sides: Sides,
-): Promise<Sides> {
+export async function withProjects(asking: Asking, network: string, sides: Sides): Promise<Sides> {
   if (Object.values(sides).every((text) => withoutProject(text) === undefined)) return sides;
   const route = '/v1/networks/{network}/services';
-  const services = await session.api.list(route, 'services', { network });
+  const services = await asking.api.list(route, 'services', { network });
   return {
-    from: await withProject(session, services, sides.from),
-    to: await withProject(session, services, sides.to),
+    from: await withProject(asking, services, sides.from),
+    to: await withProject(asking, services, sides.to),
   };
 }
 
 async function withProject(
-  { api, out }: Session,
+  { api, note }: Asking,
   services: readonly ServiceView[],
   text: string,
 ): Promise<string> {
@@ -38,7 +40,7 @@ async function withProject(
       meant.flatMap(({ project }) => project ?? []),
       maxNamed,
     );
-    out.note(`${text} matches the projects ${projects}, and later ones: add project=NAME for one`);
+    note(`${text} matches the projects ${projects}, and later ones: add project=NAME for one`);
   }
   const [backend] = first?.backends ?? [];
   if (first === undefined || backend === undefined || second !== undefined) return text;

@@ -132,7 +132,7 @@ function Rules({ policy, network }: { readonly policy: Policy; readonly network:
               <RowButton
                 verb="Delete"
                 subject={`rule ${rule.name}`}
-                onClick={() => open(deleteRule(client, network.name, rule))}
+                onClick={() => open(deleteRule(client, network.name, rule.name))}
               />
             ))
           }

@@ -4,6 +4,7 @@ import { useMemo, useState } from 'react';
 import type { HistoryEvent } from '@skein/contracts';
 import { useLive } from '../../gateway/live-context';
 import { holdingsOf } from '../../model/address-map';
+import { eventSearch } from '../../model/event-text';
 import { countText } from '../../model/names-text';
 import { worldAt, type History } from '../../model/past';
 import { byName, type World } from '../../model/world';
@@ -25,7 +26,7 @@ const none: readonly string[] = [];
 export default function TimelineView() {
   const { world } = useLive();
   const { words, networkId } = useSelection();
-  const search = words.join(' ');
+  const search = eventSearch(words);
   const history = useEvents('');
   const found = useEvents(search || undefined);
   /** The revision of the selected time. Undefined: now. */
