@@ -13,7 +13,7 @@ skipFileIf(await lackingNamespaces());
 const guarded = routes.filter(({ role }) => role !== 'none');
 const open = guarded.filter(({ operation }) => operation in scopedRoutes);
 const named = (some: typeof routes) => some.map((route) => [route.operation, route] as const);
-const names: Record<string, string> = { service: 'db', host: 'h1', address: '10.1.0.2' };
+const names: Record<string, string> = { service: 'db', host: 'h1' };
 /** What the routes that are open need in their query. */
 const queries: Record<string, string> = { deleteRule: '?names=one', unpublishPorts: '?ports=all' };
 
@@ -35,6 +35,8 @@ beforeAll(async () => {
     await stack.call('POST', `/v1/networks/${name}/services`, { name: 'db' });
     await stack.attach(name, 'h1', `${name}-db`);
   }
+  const { endpoints } = (await stack.call('GET', '/v1/networks/shop/endpoints')).body;
+  names.address = endpoints[0].addresses[0].split('/')[0];
   await stack.call('POST', '/v1/networks/payroll/services/db/ports', { ports: ['8081:80'] });
   const limits = { networks: ['shop'], ports: [8080, 8081] };
   const made = await stack.call('POST', '/v1/tokens', { name: 'c', role: 'operator', ...limits });
@@ -70,10 +72,20 @@ it.each(named(open.filter(({ path }) => path.includes('{network}'))))(
 it.each(named(open.filter(({ method }) => method === 'GET')))(
   '%s answers, and shows nothing of the other network',
   async (operation, { path }) => {
-    const query = operation === 'listDevices' ? '?network=shop' : '';
+    const query = scopedRoutes[operation]?.needsNetwork ? '?network=shop' : '';
     const { body } = await call('GET', pathOf(path, 'shop') + query);
     expect(body.code).toBeUndefined();
     expect(JSON.stringify(body)).not.toMatch(new RegExp(`payroll|${otherId}`));
+  },
+);
+
+it.each(named(open.filter(({ operation }) => scopedRoutes[operation]?.needsNetwork)))(
+  '%s needs a network of the token in its query',
+  async (_, { path }) => {
+    const codeFor = async (query: string) =>
+      (await call('GET', pathOf(path, '') + query)).body.code;
+    expect(await codeFor('')).toBe('forbidden');
+    expect(await codeFor('?network=payroll')).toBe('network_not_found');
   },
 );
 

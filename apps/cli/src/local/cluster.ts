@@ -24,7 +24,7 @@ import { nextCommands } from './next-commands';
 import { portNotes } from './port-notes';
 import { noClusterNote, pageLink, targetLines } from './target-note';
 import { Api } from '../client/api';
-import { firstDefaults } from '../setup/network-defaults';
+import { firstDefaults } from '../client/first-defaults';
 import { invalidOption } from '../framework/invalid-field';
 
 export const localName = 'local';

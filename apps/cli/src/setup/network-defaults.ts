@@ -1,16 +1,9 @@
-// The options that `skein init` and `skein up` give to the new networks of a cluster.
+// Sets the options that `skein init` gives to the new networks of a cluster.
 
 import { defaultTunnelPort } from '@skein/share';
 import type { Api } from '../client/api';
+import { firstDefaults } from '../client/first-defaults';
 import type { Steps } from '../output/steps';
-
-export const firstDefaults = {
-  services: 'auto',
-  outbound: true,
-  confined: true,
-  fastPath: true,
-  spares: 4,
-} as const;
 
 interface Choice {
   readonly hostId: string;

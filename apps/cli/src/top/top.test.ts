@@ -47,8 +47,13 @@ function viewOf(hosts: number, networks: number): TopView {
       since: at - 65_000,
     })),
     services: Array.from({ length: networks }, (_, n) => ({
-      ...{ owner: 'shop', project: 'shop', service: `app-${n + 1}` },
-      ...{ sentBytes: 2 ** 30, receivedBytes: 0, sentRate: 2_048, receivedRate: undefined },
+      owner: 'shop',
+      project: 'shop',
+      service: `app-${n + 1}`,
+      sentBytes: 2 ** 30,
+      receivedBytes: 0,
+      sentRate: 2_048,
+      receivedRate: undefined,
     })),
     networks: Array.from({ length: networks }, (_, n) => ({
       name: `net-${n + 1}`,

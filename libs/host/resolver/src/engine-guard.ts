@@ -9,8 +9,7 @@
 
 import { randomInt } from 'node:crypto';
 import { succeeds } from '@skein/basics';
-import { writeFileSync } from 'node:fs';
-import { readOwnFile } from '@skein/machine';
+import { readOwnFile, replaceFile } from '@skein/machine';
 import { nft } from '@skein/netlink';
 import type { ResolverSettings } from './resolver-protocol';
 
@@ -38,6 +37,7 @@ export const markFileOf = (settings: ResolverSettings): string => `${settings.so
  */
 export function secretMark(path: string): number {
   const mark = randomInt(0x1_0000, 0x1_0000_0000);
-  succeeds(() => writeFileSync(path, String(mark), { flag: 'wx', mode: 0o600 }));
+  const options = { isExclusive: true, isVolatile: true, suffix: `.${process.pid}` };
+  succeeds(() => replaceFile(path, String(mark), options));
   return Number(readOwnFile(path));
 }

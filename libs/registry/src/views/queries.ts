@@ -215,7 +215,13 @@ export class Queries {
     const isKept = this.#view.state.endpoint(id) === undefined;
     const faults = isKept ? [] : this.#endpointFaults(endpoint).map(({ message }) => ({ message }));
     return {
-      ...{ id, networkId, host, name, addresses, service, unready },
+      id,
+      networkId,
+      host,
+      name,
+      addresses,
+      service,
+      unready,
       sharedName: shared?.name,
       project: projectNameOf(endpoint),
       ports: labels[runtimePortsLabel] ?? labels[rootlessPortsLabel],
