@@ -206,7 +206,7 @@ async function refusals() {
     allowed: await withPeer({ allowed: ['10.0.0.1/33'] }),
     port: await withDevice({ port: 51_832 }),
     privateKey: await withDevice({ port: 51_840, publicKey: 'unknown' }),
-    links: sh(`ip -o link | wc -l; ip -n ${a.netns} -o link | wc -l`).split('\n'),
+    links: sh(`ip -o link | wc -l; ip -n ${a.netns} -o link | grep -vc in-wg0`).split('\n'),
   };
   await a.want(ofA);
   return observed;
@@ -226,6 +226,28 @@ async function nested() {
   };
 }
 
+/** Only the program has batches. */
+async function batches() {
+  const cuts = () =>
+    sh(`ip netns exec ${a.netns} ethtool -k wg0 | grep -o 'tx-checksum-ip-generic.*'`);
+  sh('ip link set wg0 up; ip address add 192.0.2.1/24 dev wg0');
+  await a.want([...ofA, { ...toB, publicKey: makeKey(), allowed: [], endpoint: '192.0.2.9:9' }]);
+  const onWidePath = cuts();
+  sh('ip route add 192.0.2.9 dev wg0 mtu 1479');
+  await a.kernel.peers(a.netns);
+  await a.want(ofA);
+  await a.check();
+  return { onWidePath, afterNarrowPath: cuts(), reaches: a.reaches('240.0.0.2') };
+}
+
+/** A relay gets packets of hosts whose links are wider than its own. */
+async function largeArrivals() {
+  await b.want([...b.device(0, { mtu: 1_280 }), b.peer(a)]);
+  const answers = sh(`${a.ping('240.0.0.2', '-c 1 -w 30 -M do -s 1392')} | grep -o '. received'`);
+  await b.want(ofB);
+  return { answers };
+}
+
 async function repairs() {
   const ofOuter = '$(pgrep -f "[-]wg0$")';
   const damages = {
@@ -233,6 +255,7 @@ async function repairs() {
     'namespace deleted': `ip netns del ${a.netns}`,
     ...(support === 'program' && {
       'program killed': `kill -9 ${ofOuter}`,
+      'arrivals deleted': `ip -n ${a.netns} link del in-wg0`,
       'socket deleted': 'rm /run/wireguard/*-wg0.sock',
     }),
   };
@@ -259,7 +282,18 @@ async function end() {
 }
 
 const observed: Record<string, unknown> = { support };
-const steps = { start, restart, roaming, many, refusals, nested, repairs, end };
+const steps = {
+  start,
+  restart,
+  roaming,
+  many,
+  refusals,
+  largeArrivals,
+  batches,
+  nested,
+  repairs,
+  end,
+};
 for (const [name, step] of Object.entries(steps)) observed[name] = await step();
 await Promise.all([a.kernel.close(), b.kernel.close()]);
 process.stdout.write(JSON.stringify(observed));

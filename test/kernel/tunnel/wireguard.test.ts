@@ -7,7 +7,10 @@ import { lackingWireguard } from '../../support/wireguard';
 import { lackingNamespaces, runScenario } from '../support/run-scenario';
 
 const lacking =
-  (await lackingNamespaces()) ?? (await lackingWireguard()) ?? lackingProgram('pgrep', 'procps');
+  (await lackingNamespaces()) ??
+  (await lackingWireguard()) ??
+  lackingProgram('pgrep', 'procps') ??
+  lackingProgram('ethtool', 'ethtool');
 
 describeWherePossible(lacking, 'a WireGuard device', () => {
   let observed: Record<string, Record<string, unknown>>;
@@ -76,6 +79,18 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
     });
   });
 
+  it('accepts packets that are larger than its own MTU', () => {
+    expect(observed['largeArrivals']).toEqual({ answers: '1 received' });
+  });
+
+  it('ends the batches of the program for good when a path is too narrow for them', () => {
+    expect(observed['batches']).toEqual({
+      onWidePath: `tx-checksum-ip-generic: ${programsFor(1) ? 'off' : 'on'}`,
+      afterNarrowPath: 'tx-checksum-ip-generic: on',
+      reaches: true,
+    });
+  });
+
   it('works inside another one', () => {
     expect(observed['nested']).toEqual({ faults: [], reaches: true, drift: [] });
   });
@@ -83,7 +98,7 @@ describeWherePossible(lacking, 'a WireGuard device', () => {
   it('comes back after it, its namespace or its program was removed', () => {
     const damages = Object.keys(observed['repairs']!);
     const repaired = { isRepaired: true, reaches: true, programs: programsFor(4) };
-    expect(damages).toHaveLength(2 + programsFor(2));
+    expect(damages).toHaveLength(2 + programsFor(3));
     expect(observed['repairs']).toEqual(
       Object.fromEntries(damages.map((each) => [each, repaired])),
     );

@@ -57,6 +57,9 @@ const IN6_ADDR_GEN_MODE_NONE = 1;
 const RTEXT_FILTER_SKIP_STATS = 8;
 const IFF_UP = 1;
 const IFF_RUNNING = 0x40;
+const IFF_NOARP = 0x80;
+const IFLA_INET_CONF = 1;
+const IPV4_DEVCONF = { FORWARDING: 1, RP_FILTER: 8 };
 const IFF_LOWER_UP = 0x1_0000;
 /** The payload of a TCP segment is larger, also in IPv6 with its least MTU. */
 const leastSegmentBytes = 1_200;
@@ -141,6 +144,27 @@ export function withoutLinkLocal(link: Named): Request {
   return { ...setLink(link, {}, nested(IFLA.AF_SPEC, mode)), tolerates: [EAFNOSUPPORT] };
 }
 
+/** The link then sends each packet to its own MAC. */
+export function withoutArp(index: number): Request {
+  const ifinfomsg = struct([4, 0], [4, index], [4, IFF_NOARP], [4, IFF_NOARP]);
+  return { type: RTM.NEWLINK, buffers: [ifinfomsg] };
+}
+
+/** Sets sysctls of a link, also where /proc/sys is read-only. */
+export function setIpv4(
+  link: Named,
+  settings: Partial<Record<keyof typeof IPV4_DEVCONF, number>>,
+): Request {
+  const values = Object.entries(settings).map(([name, value]) =>
+    u32(IPV4_DEVCONF[name as keyof typeof IPV4_DEVCONF], value),
+  );
+  return setLink(
+    link,
+    {},
+    nested(IFLA.AF_SPEC, nested(AF.INET, nested(IFLA_INET_CONF, ...values))),
+  );
+}
+
 export function setPortFlags({
   device,
   isLearning,
@@ -205,8 +229,8 @@ export function moveLink(index: number, name: string, into: number): Request {
 
 /** `peerInto`: the open file of the namespace for the other end. */
 export function addVeth(
-  { name, mac, mtu, gsoMaxBytes }: Veth,
-  peer: VethPeer,
+  { name, mac, mtu, gsoMaxBytes }: Pick<Veth, 'name' | 'mac' | 'mtu' | 'gsoMaxBytes'>,
+  peer: Pick<VethPeer, 'name' | 'mac'>,
   peerInto: number,
 ): Request {
   const other = buffersOf(peer.name, { mac: peer.mac, mtu, gsoMaxBytes });

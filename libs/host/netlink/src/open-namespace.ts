@@ -4,7 +4,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { Attributes, numberAt, struct, u32 } from './codec';
-import { check, inNamespace, type Libc } from './libc';
+import { check, inNamespace, inNewNamespace, ownNamespace, type Libc } from './libc';
 import { getLink, parseLink, type FoundLink } from './link-messages';
 import { isNamespace, userSandboxNames } from './namespace-files';
 import { NETLINK, NetlinkSocket, type ListLimit } from './netlink-socket';
@@ -43,6 +43,11 @@ export class OpenNamespace {
       if (!isNamespace(path) || (thrown as Error).message === 'setns: EINVAL') return undefined;
       throw thrown;
     }
+  }
+
+  /** Creates a namespace that ends when nothing has it open any more. */
+  static unnamed(libc: Libc): OpenNamespace {
+    return inNewNamespace(libc, () => new OpenNamespace(libc, ownNamespace));
   }
 
   constructor(libc: Libc, path: string) {

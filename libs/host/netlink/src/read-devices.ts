@@ -2,6 +2,7 @@
 
 import {
   hostNetns,
+  isTunnelNetns,
   otherNetns,
   type ForwardingRow,
   type KernelObject,
@@ -15,6 +16,7 @@ import type { Open, OpenNamespace } from './open-namespace';
 import { getRoutes, getRules, parseRoute, parseRule, type FoundRoute } from './route-messages';
 import { floodMac, getNeighbors, getRows, parseNeighbor, parseRow } from './row-messages';
 import { atPlaceOf, readSysctl } from './sysctls';
+import { isForArrivals } from './wireguard/batching';
 import type { WireguardDevices } from './wireguard/devices';
 
 export async function readDevices(
@@ -24,7 +26,8 @@ export async function readDevices(
   wireguard: () => Promise<WireguardDevices>,
 ): Promise<KernelObject[]> {
   const objects: KernelObject[] = [{ kind: 'namespace', netns }];
-  const all = await namespace.links();
+  const isTunnel = isTunnelNetns(netns);
+  const all = (await namespace.links()).filter((link) => !(isTunnel && isForArrivals(link)));
   for (const sysctl of sysctls) {
     if (sysctl.device !== undefined && !all.some(({ name }) => name === sysctl.device)) continue;
     const found = atPlaceOf(sysctl, namespace, () => readSysctl(sysctl.name));
@@ -41,7 +44,7 @@ export async function readDevices(
   for (const link of links) {
     const sandbox = link.type === 'veth' ? sandboxes.get(link.name) : undefined;
     const underlay = link.type === 'vxlan' ? underlays?.get(link.name) : undefined;
-    const hasPeers = link.type === 'wireguard' || link.type === 'tun';
+    const hasPeers = isTunnel || link.type === 'wireguard' || link.type === 'tun';
     const withPeers = hasPeers ? await (await wireguard()).read(namespace, link) : undefined;
     if (withPeers !== undefined) for (const each of withPeers) objects.push(each);
     else if (underlay !== undefined) {

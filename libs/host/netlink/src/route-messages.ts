@@ -129,6 +129,12 @@ export function parseRouteTo(
   return { index: found.number(RTA.OIF) ?? 0, table: found.number(RTA.TABLE) ?? 0, hasGateway };
 }
 
+/** `mtu` is what the route sets, or what the kernel has learned about the path. */
+export function parsePathTo(body: Buffer): { index: number; mtu: number | undefined } {
+  const found = new Attributes(body, rtmsgBytes);
+  return { index: found.number(RTA.OIF) ?? 0, mtu: found.nested(RTA.METRICS).number(RTAX.MTU) };
+}
+
 /** Only unicast routes of the main table, and Skein's own. */
 export function parseRoute(body: Buffer): FoundRoute | undefined {
   const found = parseRouteOfAnyTable(body);

@@ -3,8 +3,10 @@
 
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
+import { tryOr } from '@skein/basics';
 import {
   hostNetns,
+  isTunnelNetns,
   linkGroup,
   sessionMs,
   type Change,
@@ -21,11 +23,12 @@ import {
   withoutLinkLocal,
   type FoundLink,
 } from '../link-messages';
-import type { Open, OpenNamespace } from '../open-namespace';
-import { existingLink } from '../write-links';
-import type { Control, PeerState } from './control';
+import { OpenNamespace, type Open } from '../open-namespace';
+import { existingLink, openExisting } from '../write-links';
+import { arrivalsOf, connectInBatches, endBatchesIfTooLarge } from './batching';
+import type { Control, Endpoint, PeerState } from './control';
 import { ModuleControl } from './module-control';
-import { keyIn, peerSettings } from './peer-settings';
+import { endpointIn, keyIn, peerSettings } from './peer-settings';
 import { programNames, socketOf, startProgram, stopProgram, until } from './program';
 import { ProgramControl } from './program-control';
 
@@ -45,12 +48,19 @@ export class WireguardDevices {
   /** The link and its peers. Undefined for other links, and if the program does not answer: then its device is replaced. */
   async read(namespace: OpenNamespace, link: FoundLink): Promise<KernelObject[] | undefined> {
     const { name, type, mtu, isUp } = link;
-    if (type !== 'wireguard' && type !== 'tun') return undefined;
+    const hasBatches = type === 'veth' && namespace.link(arrivalsOf(name))?.isUp === true;
+    if (type !== 'wireguard' && type !== 'tun' && !hasBatches) return undefined;
     const state = await this.#control(namespace, link, name)
       .get()
-      .catch((thrown: unknown) => (type === 'tun' ? undefined : Promise.reject(thrown as Error)));
+      .catch((thrown: unknown) =>
+        type === 'wireguard' ? Promise.reject(thrown as Error) : undefined,
+      );
     if (state === undefined) return undefined;
     const { publicKey, port, peers } = state;
+    const endpoints = peers.map(({ endpoint }) =>
+      tryOr(() => endpointIn(endpoint ?? ''), undefined),
+    );
+    this.#followPaths(namespace, link, endpoints);
     const base = { kind: 'link', type: 'wireguard', netns: this.netns, name } as const;
     return [
       { ...base, mtu, publicKey, port, ...(!isUp && { isDown: true }) },
@@ -68,13 +78,22 @@ export class WireguardDevices {
     const remove = async (): Promise<void> => {
       await this.stopPrograms([link.name]);
       underlay.socket.run(deleteLink(this.#uniqueName(link.name)));
-      namespace.socket.run(deleteLink(link.name));
+      namespace.socket.run(deleteLink(link.name), deleteLink(arrivalsOf(link.name)));
     };
     try {
       await remove();
-      const { index } = await this.#start(underlay, link, key);
       const { name } = link;
-      underlay.socket.run(setLink(index, { isUp: false }), moveLink(index, name, namespace.file));
+      // The other devices carry no VXLAN, or packets that must be fragmented.
+      const hasBatches = isTunnelNetns(this.netns) && link.underlay === undefined;
+      underlay.socket.run(addWireguard(this.#uniqueName(name)));
+      const isProgram = underlay.link(this.#uniqueName(name)) === undefined;
+      using own = isProgram && hasBatches ? OpenNamespace.unnamed(this.libc) : undefined;
+      if (isProgram)
+        await startProgram(this.libc, underlay, this.#uniqueName(name), own ? [own] : []);
+      const device = await this.#configure(underlay, link, key);
+      underlay.socket.run(setLink(device.index, { isUp: false }));
+      if (own === undefined) underlay.socket.run(moveLink(device.index, name, namespace.file));
+      else connectInBatches(device, link, { underlay, own, tunnel: namespace });
       const up = setLink(name, { group: linkGroup, isUp: true });
       namespace.socket.run(withoutLinkLocal(name), up);
     } catch (thrown) {
@@ -102,8 +121,14 @@ export class WireguardDevices {
     for (const device of [...new Set(changes.map(deviceOf))].sort()) {
       const own = changes.filter((change) => deviceOf(change) === device);
       try {
-        const control = this.#control(namespace, existingLink(namespace, device), device);
-        await control.set({ peers: peerSettings(own, fail) });
+        const link = existingLink(namespace, device);
+        const peers = peerSettings(own, fail);
+        this.#followPaths(
+          namespace,
+          link,
+          peers.map(({ endpoint }) => endpoint),
+        );
+        await this.#control(namespace, link, device).set({ peers });
       } catch (thrown) {
         // Peers go with their device.
         const isGone = namespace.link(device) === undefined;
@@ -113,10 +138,12 @@ export class WireguardDevices {
   }
 
   /** Returns the device in its underlay, with key and port. */
-  async #start(underlay: OpenNamespace, wanted: Wireguard, privateKey: Buffer): Promise<FoundLink> {
+  async #configure(
+    underlay: OpenNamespace,
+    wanted: Wireguard,
+    privateKey: Buffer,
+  ): Promise<FoundLink> {
     const name = this.#uniqueName(wanted.name);
-    underlay.socket.run(addWireguard(name));
-    if (underlay.link(name) === undefined) await startProgram(this.libc, underlay, name);
     const link = existingLink(underlay, name);
     const control = this.#control(underlay, link, wanted.name);
     // The program sees its link come up at once only in its own namespace, and reports a port that is in use only after that.
@@ -125,6 +152,13 @@ export class WireguardDevices {
     await until('open a port', async () => (await control.get()).port !== 0);
     await control.set({ privateKey, port: wanted.port });
     return link;
+  }
+
+  #followPaths(tunnel: OpenNamespace, link: FoundLink, endpoints: (Endpoint | undefined)[]): void {
+    if (link.type !== 'veth') return;
+    const addresses = endpoints.flatMap((endpoint) => endpoint?.address ?? []);
+    using underlay = openExisting(this.open, hostNetns);
+    endBatchesIfTooLarge(link, addresses, { underlay, tunnel });
   }
 
   /** An interface name has at most 15 characters. */

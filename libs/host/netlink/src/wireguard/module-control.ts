@@ -1,6 +1,6 @@
-// Reads and sets a device of the kernel's module by generic netlink. The numbers are from linux/wireguard.h and genetlink.h.
+// Reads and sets a device of the kernel's module by generic netlink. The numbers are from linux/wireguard.h.
 
-import { constants, endianness } from 'node:os';
+import { endianness } from 'node:os';
 import { address, addressBytes } from '@skein/ip';
 import {
   AF,
@@ -17,6 +17,7 @@ import {
   u8,
   type Request,
 } from '../codec';
+import { familyNamed, genlmsghdr, genlmsghdrBytes } from '../generic-messages';
 import { NETLINK, type NetlinkSocket } from '../netlink-socket';
 import type { OpenNamespace } from '../open-namespace';
 import {
@@ -29,9 +30,6 @@ import {
   type PeerState,
 } from './control';
 
-const GENL_ID_CTRL = 0x10;
-const CTRL_CMD_GETFAMILY = 3;
-const CTRL_ATTR = { FAMILY_ID: 1, FAMILY_NAME: 2 };
 const WG_CMD = { GET_DEVICE: 0, SET_DEVICE: 1 };
 const WGDEVICE_A = { IFNAME: 2, PRIVATE_KEY: 3, PUBLIC_KEY: 4, LISTEN_PORT: 6, PEERS: 8 };
 const WGPEER_A = {
@@ -46,7 +44,6 @@ const WGPEER_A = {
 };
 const WGPEER_F = { REMOVE_ME: 1, REPLACE_ALLOWEDIPS: 2 };
 const WGALLOWEDIP_A = { FAMILY: 1, IPADDR: 2, CIDR_MASK: 3 };
-const genlmsghdrBytes = 4;
 
 /**
  * The length of an attribute has 16 bits, so long lists are split: a peer into buffers of 10 KB,
@@ -55,17 +52,7 @@ const genlmsghdrBytes = 4;
 const maxAllowedPerBuffer = 256;
 const maxBytesPerMessage = 32 * 1024;
 
-/** Both families have version 1. */
-const genlmsghdr = (command: number): Buffer => Buffer.of(command, 1, 0, 0);
 const u16 = (type: number, value: number): Buffer => attribute(type, struct([2, value]));
-
-/** The type of the module's messages; undefined without the module. Asking makes the kernel load it. */
-export function moduleFamily(socket: NetlinkSocket): number | undefined {
-  const buffers = [genlmsghdr(CTRL_CMD_GETFAMILY), text(CTRL_ATTR.FAMILY_NAME, 'wireguard')];
-  return socket.get({ type: GENL_ID_CTRL, buffers, tolerates: [constants.errno.ENOENT] }, (body) =>
-    new Attributes(body, genlmsghdrBytes).number(CTRL_ATTR.FAMILY_ID),
-  );
-}
 
 export class ModuleControl implements Control {
   constructor(
@@ -93,7 +80,7 @@ export class ModuleControl implements Control {
   }
 
   #request(socket: NetlinkSocket, command: number): Request {
-    const type = moduleFamily(socket);
+    const type = familyNamed(socket, 'wireguard');
     if (type === undefined) throw new Error('The kernel lacks the module wireguard');
     return { type, buffers: [genlmsghdr(command), text(WGDEVICE_A.IFNAME, this.device)] };
   }

@@ -64,7 +64,7 @@ function prefixIn(text: string): ReturnType<typeof split> {
   return [formatAddress(address(ip)), length];
 }
 
-function endpointIn(text: string): Endpoint {
+export function endpointIn(text: string): Endpoint {
   const [, ipv6, ipv4, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(text) ?? [];
   if (!(Number(port) <= maxPort)) throw new Error(`'${text}' is not an address with a port`);
   return { address: formatAddress(address(ipv6 ?? ipv4 ?? '')), port: Number(port) };

@@ -1,7 +1,7 @@
 // Starts and ends wireguard-go: one process for each device. It outlives the agent (P4), whose successor finds it by its socket. It ends
-// by itself when its device or its socket is deleted.
+// by itself when its TUN device or its socket is deleted.
 
-import { spawn } from 'node:child_process';
+import { spawn, type StdioOptions } from 'node:child_process';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { succeeds, tryOr } from '@skein/basics';
@@ -31,18 +31,23 @@ export function programNames(): string[] {
   return files.map((file) => file.replace(/\.sock$/, ''));
 }
 
-/** Resolves when the device `name` is in `underlay`, and the program listens on its socket. */
+/**
+ * Resolves when the device `name` is in `underlay`, and the program listens on its socket. The
+ * program keeps the namespaces in `held` alive.
+ */
 export async function startProgram(
   libc: Libc,
   underlay: OpenNamespace,
   name: string,
+  held: readonly OpenNamespace[],
 ): Promise<void> {
   const lack = lackOfProgram();
   if (lack !== null) throw new Error(`The kernel lacks the module wireguard, and ${lack}`);
   // The program would inherit the sockets of libnftables, and keep their namespaces alive.
   for (let file = 3; file < FD_SETSIZE; file += 1) libc.ioctl(file, FIOCLEX, Buffer.alloc(0));
   // Without output: it complains of each unreachable peer every five seconds, and a pipe would end it with the agent.
-  const options = { cwd: '/', env: {}, detached: true, stdio: 'ignore' } as const;
+  const stdio: StdioOptions = ['ignore', 'ignore', 'ignore', ...held.map(({ file }) => file)];
+  const options = { cwd: '/', env: {}, detached: true, stdio };
   const child = underlay.inside(() => spawn(programPath() ?? '', ['--foreground', name], options));
   child.unref();
   let end: string | undefined;

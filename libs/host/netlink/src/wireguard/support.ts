@@ -2,9 +2,9 @@
 
 import { accessSync, closeSync, constants, openSync } from 'node:fs';
 import { succeeds } from '@skein/basics';
+import { familyNamed } from '../generic-messages';
 import { loadLibc } from '../libc';
 import { NETLINK, NetlinkSocket } from '../netlink-socket';
-import { moduleFamily } from './module-control';
 
 export type WireguardSupport =
   | { readonly kind: 'module' | 'program' }
@@ -22,7 +22,7 @@ export async function wireguardSupport(): Promise<WireguardSupport> {
 
 async function askForModule(): Promise<boolean> {
   using socket = new NetlinkSocket(await loadLibc(), NETLINK.GENERIC);
-  return moduleFamily(socket) !== undefined;
+  return familyNamed(socket, 'wireguard') !== undefined;
 }
 
 export function programPath(): string | undefined {
