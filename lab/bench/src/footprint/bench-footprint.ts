@@ -3,7 +3,7 @@
 // which is what users run.
 
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -61,6 +61,8 @@ export async function benchFootprint(options: FootprintOptions): Promise<Footpri
       join(options.home, 'tools/program-folder.mjs'),
       home,
     ]);
+    // A package of a release has its own Node.
+    symlinkSync(process.execPath, join(home, 'node'));
     // Keeps the cluster's files out of the user's state folder.
     mkdirSync(join(home, '.skein'));
     return await measurePackage({ ...options, home, path: searchPath(options.home, options.path) });

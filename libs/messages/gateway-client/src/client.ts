@@ -252,7 +252,9 @@ export class GatewayClient {
   }
 
   #newRequestId(): string {
-    return `${this.#options.name}-${randomHex(6)}`;
+    // It only marks lines of logs, and loading `crypto` would slow each command.
+    const random = Math.floor(Math.random() * 2 ** 48);
+    return `${this.#options.name}-${random.toString(16).padStart(12, '0')}`;
   }
 }
 
@@ -338,10 +340,6 @@ export function pathOf(route: string, values: Query = {}): string {
 
 /** Creates an idempotency key. */
 export function newKey(): string {
-  return randomHex(16);
-}
-
-function randomHex(bytes: number): string {
-  const random = crypto.getRandomValues(new Uint8Array(bytes));
+  const random = crypto.getRandomValues(new Uint8Array(16));
   return Array.from(random, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

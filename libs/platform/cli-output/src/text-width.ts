@@ -1,15 +1,11 @@
 // The width of text in a terminal, where colors take no column and many characters take two.
 
-import stringWidth from 'string-width';
+import stringWidth from 'fast-string-width';
 
 const color = /\x1b\[[0-9;]*m/g;
 const colorOrCharacter = new RegExp(`${color.source}|.`, 'gsu');
 
-export function widthOf(text: string): number {
-  const visible = text.replace(color, '');
-  // The package compiles a large pattern for emoji at its first call, which most commands can do without.
-  return /^[ -~]*$/.test(visible) ? visible.length : stringWidth(visible);
-}
+export const widthOf = (text: string): number => stringWidth(text);
 
 /** Text that is wider than `width` ends with `…`. Its colors still end. */
 export function truncate(text: string, width: number): string {

@@ -2,8 +2,10 @@
 // reason. So each block is parsed here, and handed on in the form that OpenSSL writes.
 
 import { decodeText, succeeds, tryOr } from '@skein/basics';
-import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { fileError, readBytes } from './user-file';
+
+/** Most commands read no certificate, and loading the module would take a twentieth of their time. */
+const loadCrypto = () => process.getBuiltinModule('node:crypto');
 
 const begin = /-----BEGIN ([A-Z0-9 ]+)-----/g;
 
@@ -31,6 +33,7 @@ function readBlocks(path: string, field: string, label: RegExp, wanted: string):
 /** One or more certificates. */
 export function readCertificates(path: string, field: string): string {
   const blocks = readBlocks(path, field, /^(TRUSTED |X509 )?CERTIFICATE$/, 'certificate');
+  const { X509Certificate } = loadCrypto();
   for (const [at, block] of blocks.entries()) {
     if (!succeeds(() => new X509Certificate(block))) {
       throw fileError(path, field, `is damaged: certificate ${at + 1} is incomplete or changed`);
@@ -61,6 +64,7 @@ export function readKeyPair(
   }
   const cert = readCertificates(certPath, certField);
   const [key = ''] = readBlocks(keyPath, keyField, /PRIVATE KEY$/, 'private key');
+  const { createPrivateKey, X509Certificate } = loadCrypto();
   const parsed = tryOr(() => createPrivateKey(key), undefined);
   if (parsed === undefined) {
     throw fileError(keyPath, keyField, 'is damaged: the key is incomplete or changed');
