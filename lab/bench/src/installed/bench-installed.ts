@@ -65,7 +65,7 @@ async function interleaved(
 ): Promise<FigureRow[]> {
   const samples = { skein: [] as Sample[], peer: [] as Sample[] };
   const random = seededRandom(1);
-  const isLong = !['lookups', 'tcp', 'http', 'egress', 'rootless'].includes(group);
+  const isLong = ['compose', 'withdrawal', 'shutdown', 'boot'].includes(group);
   const measured = sides.filter(({ name }) => name === 'skein' || peerName !== null);
   const undo = await prepare?.(hosts);
   // A resolver is slower in its first seconds.

@@ -3,8 +3,9 @@
 import { addressOf, type Hosts } from '@skein/application';
 import { departures } from './departures';
 import { throughSecondHost } from './egress';
+import { encrypted } from './encrypted';
 import { httpLoads, requestsPerSecondIn, runWrk, type HttpLoad } from './http';
-import { secondsOf, type Figure } from './installed-figure';
+import { atLeast, atMost, secondsOf, type Figure } from './installed-figure';
 import {
   betweenHosts,
   destinationOf,
@@ -16,9 +17,7 @@ import {
 } from './paths';
 import { rootlessFigures } from './rootless';
 import { inNetworkOf, outside, outsideName, ports, type Side } from './sides';
-
-const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
-const atLeast = (atLeast: number) => ({ of: 'ratio', atLeast }) as const;
+import { startFigures } from './starts';
 
 /** `queries` is a command that prints them. */
 function lookups(
@@ -94,7 +93,7 @@ function http(load: HttpLoad): Figure[] {
   return [
     on('hosts', 'direct', betweenHosts('open'), direct),
     on('service', 'service under deny', betweenHosts('denied', 'denied-servers'), service),
-    on('ordinary', 'no fast path', betweenHosts('ordinary')),
+    on('ordinary', 'no fast path', betweenHosts('ordinary'), 1),
   ];
 }
 
@@ -140,24 +139,6 @@ const compose: Figure = {
   },
 };
 
-const boot: Figure = {
-  figure: 'boot',
-  title: 'power on to the first answer',
-  group: 'boot',
-  measures: [{ name: 'time', unit: 's' }],
-  measure: async (hosts, side) => {
-    const ask = `timeout 0.2 busybox wget -qO- http://${addressOf(side.host)}:${ports.web}/hostname`;
-    const untilAnswer = `timeout 120 sh -c 'until ${ask}; do sleep 0.05; done' 2>/dev/null`;
-    await hosts.cutPower(...side.hosts);
-    const booting = hosts.bootAgain(...side.hosts);
-    const time = await secondsOf(() => hosts.on(outside, untilAnswer));
-    await booting;
-    // The other side must not share the processors with the rest of this boot.
-    for (const host of side.hosts) await hosts.try(host, 'systemctl is-system-running --wait');
-    return { time };
-  },
-};
-
 export const figures: readonly Figure[] = [
   lookups('own-name', "lookup of a container's name", 'echo server A', 1, 1),
   lookups(
@@ -179,9 +160,10 @@ export const figures: readonly Figure[] = [
   toPort('tcp-mapped', 'to a port of -p', ports.mapped),
   toPort('tcp-published', 'to a published port', ports.published),
   ...httpLoads.flatMap(http),
+  encrypted,
   egress,
   ...rootlessFigures,
   compose,
   ...departures,
-  boot,
+  ...startFigures,
 ];

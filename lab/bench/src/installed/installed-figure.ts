@@ -9,12 +9,14 @@ export const installedGroups = [
   'lookups',
   'tcp',
   'http',
+  'encrypted',
   'egress',
   'rootless',
   'compose',
   'withdrawal',
   'shutdown',
   'boot',
+  'crowd',
 ] as const;
 
 export interface Figure {
@@ -28,6 +30,9 @@ export interface Figure {
   readonly prepare?: (hosts: Hosts) => Promise<() => Promise<void>>;
   readonly measure: (hosts: Hosts, side: Side, seconds: number) => Promise<Sample>;
 }
+
+export const atMost = (atMost: number) => ({ of: 'ratio', atMost }) as const;
+export const atLeast = (atLeast: number) => ({ of: 'ratio', atLeast }) as const;
 
 export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();

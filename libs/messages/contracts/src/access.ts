@@ -15,7 +15,7 @@ export const tokenDigestSchema = z
   .regex(/^[0-9a-f]{64}$/, 'expected the SHA-256 digest of a token in hexadecimal');
 
 export const maxTokenRequestsPerSecond = 100_000;
-const maxTokenNetworks = 20;
+export const maxTokenNetworks = 20;
 const maxTokenPorts = 100;
 const accessShape = {
   name: z.string().min(1).max(64),

@@ -12,7 +12,7 @@ export * from './names';
 export * from './limits';
 export * from './message-size';
 export * from './long-list';
-export { maxPageBytes, pageOf, type PageRequest } from './page';
+export { pageOf, type PageRequest } from './page';
 export * from './precondition';
 export * from './store';
 export * from './store-batch';

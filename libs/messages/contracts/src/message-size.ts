@@ -6,3 +6,6 @@ const encoder = new TextEncoder();
 export function jsonBytes(value: unknown): number {
   return encoder.encode(JSON.stringify(value)).length;
 }
+
+/** A page is shorter than requested if it would exceed this size, so that it fits into a message of 1 MiB. */
+export const maxPageBytes = 768 * 1_024;

@@ -2,7 +2,7 @@
 // when others are added or removed.
 
 import * as z from 'zod';
-import { jsonBytes } from './message-size';
+import { jsonBytes, maxPageBytes } from './message-size';
 import { revisionSchema } from './names';
 
 export const page = {
@@ -21,9 +21,6 @@ export interface Page<Item> {
   readonly items: Item[];
   readonly cursor?: string;
 }
-
-/** A page is shorter than requested if it would exceed this size, so that it fits into a message of 1 MiB. */
-export const maxPageBytes = 768 * 1_024;
 
 /** One page of a list, sorted. `keyOf` must be unique among the items; `viewOf` makes of an item what the page shows. */
 export function pageOf<Item, View = Item>(

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { hostReasons } from '@skein/share';
+import { maxTokenNetworks } from './access';
 import { registryContract } from './contract';
 import { eachOf } from './each-contract';
 import { endpointFaultSchema, programmedShape } from './faults';
@@ -265,7 +266,7 @@ export const newestEventsContract = registryContract('newest-events', {
     /** Each word must be in the event, or in the name of its network. */
     search: z.string().max(256).optional(),
     /** Only events of these networks, and those that say that a host is up or down. */
-    networkIds: z.array(idSchema).optional(),
+    networkIds: z.array(idSchema).max(maxTokenNetworks).optional(),
     limit: z.int().min(1).max(1_000).default(100),
   }),
   reply: z.object({

@@ -5,7 +5,7 @@ import stringWidth from 'fast-string-width';
 const color = /\x1b\[[0-9;]*m/g;
 const colorOrCharacter = new RegExp(`${color.source}|.`, 'gsu');
 
-export const widthOf = (text: string): number => stringWidth(text);
+export const widthOf = (text: string): number => stringWidth(text.replace(color, ''));
 
 /** Text that is wider than `width` ends with `…`. Its colors still end. */
 export function truncate(text: string, width: number): string {
