@@ -15,6 +15,7 @@ export function namesPart(
   { committed, current, time, logger }: HostState,
 ): HostPart & { names: NameFeed } {
   const names = new NameFeed(config, logger);
+  let started: Promise<void> | undefined;
   let cancel: (() => void) | undefined;
   const tellStopped = (): void => {
     cancel = undefined;
@@ -22,7 +23,9 @@ export function namesPart(
   };
   return {
     names,
-    beforeRuntimesStart: () => names.start(),
+    // Docker need not wait for it, since no container gets an address before all parts have started.
+    beforeRuntimesStart: () => void (started = names.start()),
+    start: () => started,
     stop: () => {
       cancel?.();
       names.stop();

@@ -225,9 +225,10 @@ export class NameFeed implements Names {
     this.#sandboxes = next;
     if (known === null || known.keys().some((key) => !next.has(key)))
       this.#link.send(this.#keptSandboxes());
-    const changed = sandboxes.filter(
-      (sandbox) => JSON.stringify(sandbox) !== JSON.stringify(known?.get(sandbox.key)),
-    );
+    const changed = sandboxes.filter((sandbox) => {
+      const before = known?.get(sandbox.key);
+      return sandbox !== before && JSON.stringify(sandbox) !== JSON.stringify(before);
+    });
     for (const sandbox of changed) {
       this.#link.send({ kind: 'sandbox', sandbox, isJoining: known !== null });
     }

@@ -20,6 +20,8 @@ const listenerLine = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (?:\/var(?=\/run\/))?
 
 /** Running engines' descriptors by the paths of their sockets. An engine closes it as it stops. */
 const listeners = new Map<string, Descriptor>();
+/** The search for one takes longer with each container. */
+const listenersOfSystemd = new Map<string, Descriptor>();
 
 /** Connections that are opened together share one call of `systemctl`. */
 let asking: Promise<UnitState> | undefined;
@@ -35,9 +37,8 @@ export class EngineNotRunning extends Error {
 
 /** To be called just before each connection. Rejects if that connection could start Docker. */
 export async function refuseActivation(socketPath: string): Promise<void> {
-  const known = listeners.get(socketPath);
   // This spares a container's start the time that `systemctl` takes.
-  if (known !== undefined && targetOf(known.link) === known.socket) return;
+  if (isStillOpen(listeners.get(socketPath))) return;
   if (!isActivationSocket(socketPath)) return;
   // The container cannot ask the host's systemd.
   if (isWorkerContainer()) {
@@ -69,7 +70,9 @@ export function acceptsConnections({
 /** Whether systemd listens on this socket. */
 export function isActivationSocket(socketPath: string): boolean {
   if (!hasSystemd() || !existsSync(socketPath)) return false;
+  if (isStillOpen(listenersOfSystemd.get(socketPath))) return true;
   const found = listenerOf('1', socketPath);
+  if (typeof found === 'object') listenersOfSystemd.set(socketPath, found);
   return found === 'hidden' ? realpathSync(socketPath) === usualSocket : found !== 'none';
 }
 
@@ -92,6 +95,10 @@ function listenerOf(pid: string, socketPath: string): Descriptor | 'none' | 'hid
   } catch {
     return 'hidden';
   }
+}
+
+function isStillOpen(known: Descriptor | undefined): boolean {
+  return known !== undefined && targetOf(known.link) === known.socket;
 }
 
 /** Returns an empty string if the descriptor has been closed. */

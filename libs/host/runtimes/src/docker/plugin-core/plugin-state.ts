@@ -103,6 +103,11 @@ export class PluginState {
   bootId: string | undefined;
   /** `NETWORK ADDRESS` of detached endpoints, until the engine has released the address too. */
   readonly #dueReleases = new Set<string>();
+  /** The sandbox without and with each hold, as last derived. Each call of the engine asks for all. */
+  readonly #joined = new WeakMap<
+    Hold,
+    { before: JoinedSandbox | undefined; after: JoinedSandbox }
+  >();
 
   /** The engine's release names only an address, and another container may have that by then. */
   expectReleases({ network, addresses }: Hold): void {
@@ -138,7 +143,7 @@ export class PluginState {
   }
 
   byEngineId(engineId: string): Hold | undefined {
-    return this.holds.values().find((hold) => hold.engineId === engineId);
+    return [...this.holds.values()].find((hold) => hold.engineId === engineId);
   }
 
   byMac(network: string, mac: string): Hold | undefined {
@@ -155,18 +160,29 @@ export class PluginState {
     return [...this.holds.values()].filter((hold) => hold.sandbox === sandbox);
   }
 
-  /** The sandboxes with a joined endpoint. */
+  /** The sandboxes with a joined endpoint. One that has not changed is the same object as before. */
   sandboxes(): JoinedSandbox[] {
     const found = new Map<string, JoinedSandbox>();
     for (const hold of this.holds.values()) {
-      const { id, sandbox: key = '', engineId, network: networkId, localNames, isInternal } = hold;
+      const { sandbox: key = '', engineId } = hold;
       if (key === '' || engineId === undefined) continue;
-      const { endpoints = [], settings = hold.settings } = found.get(key) ?? {};
-      const { needsNoBridge, gatewayRank, yieldsRoute, mappedPorts } = hold;
-      const ofResolver = { id, engineId, networkId, localNames, isInternal };
-      const endpoint = { ...ofResolver, needsNoBridge, gatewayRank, mappedPorts, yieldsRoute };
-      found.set(key, { key, endpoints: [...endpoints, endpoint], settings });
+      const before = found.get(key);
+      let joined = this.#joined.get(hold);
+      if (joined === undefined || joined.before !== before) {
+        joined = { before, after: withHold(before ?? { key, endpoints: [] }, hold, engineId) };
+        this.#joined.set(hold, joined);
+      }
+      found.set(key, joined.after);
     }
     return [...found.values()];
   }
+}
+
+function withHold(sandbox: JoinedSandbox, hold: Hold, engineId: string): JoinedSandbox {
+  const { key, endpoints, settings = hold.settings } = sandbox;
+  const { id, network: networkId, localNames, isInternal } = hold;
+  const { needsNoBridge, gatewayRank, yieldsRoute, mappedPorts } = hold;
+  const ofResolver = { id, engineId, networkId, localNames, isInternal };
+  const endpoint = { ...ofResolver, needsNoBridge, gatewayRank, mappedPorts, yieldsRoute };
+  return { key, endpoints: [...endpoints, endpoint], settings };
 }
