@@ -1,7 +1,7 @@
 // The paths of `bench installed` through WireGuard: an encrypted network, and a plain tunnel between
 // the same two hosts. Both use the kernel's module if there is one, and else wireguard-go.
 
-import { addressOf, type Hosts } from '@skein/application';
+import { addressOf, type HostId, type Hosts } from '@skein/application';
 import { eventually } from '@skein/waiting';
 import { atLeast, type Figure } from './installed-figure';
 import { destinationOf, gigabitsIn } from './paths';
@@ -22,11 +22,11 @@ export const encrypted: Figure = {
   prepare,
   measure: async (hosts, { name }, seconds) => {
     const iperf = `iperf3 --json -t ${2 * seconds} -c`;
-    const client = { host: 'h2', container: 'sealed' } as const;
-    const server = await destinationOf(hosts, { client, server: { ...client, host: 'h1' } });
+    const endOn = (host: HostId) => ({ host, container: `sealed-${host}` });
+    const server = await destinationOf(hosts, { client: endOn('h2'), server: endOn('h1') });
     const command =
       name === 'skein'
-        ? inNetworkOf('sealed', `${iperf} ${server}`)
+        ? inNetworkOf('sealed-h2', `${iperf} ${server}`)
         : `${iperf} ${plainAddressOf('h1')}`;
     return { iperf3: gigabitsIn(await hosts.on('h2', command)) };
   },
@@ -40,7 +40,7 @@ async function prepare(hosts: Hosts): Promise<() => Promise<void>> {
     keys.set(host, await hosts.on(host, 'umask 077; wg genkey | tee /root/plain.key | wg pubkey'));
   }
   for (const [host, other] of ends) {
-    const run = `docker run -d --init --name sealed --hostname ${host} --network sealed busybox sleep 1d`;
+    const run = `docker run -d --init --name sealed-${host} --network sealed busybox sleep 1d`;
     await eventually(() => hosts.on(host, run));
     await hosts.on(
       host,
@@ -51,10 +51,11 @@ async function prepare(hosts: Hosts): Promise<() => Promise<void>> {
     );
   }
   const serve = 'systemd-run -q --slice sealed';
-  await hosts.on('h1', `${serve} iperf3 -s; ${serve} ${inNetworkOf('sealed', 'iperf3 -s')}`);
+  await hosts.on('h1', `${serve} iperf3 -s; ${serve} ${inNetworkOf('sealed-h1', 'iperf3 -s')}`);
   return async () => {
     await hosts.on('h1', 'systemctl stop sealed.slice');
-    for (const [host] of ends) await hosts.on(host, 'docker rm -f sealed; ip link delete plain');
+    for (const [host] of ends)
+      await hosts.on(host, `docker rm -f sealed-${host}; ip link delete plain`);
     await hosts.on('h1', 'skein network delete sealed --end encryption --yes');
   };
 }
