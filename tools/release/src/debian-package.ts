@@ -8,14 +8,17 @@ import { setModes, type ProgramTree } from './program-tree';
 const installedAt = '/usr/lib/skein';
 /** skein-upkeep.service makes this folder, for root alone. No user runs code that another could have written. */
 const useCache = '[ ! -O /var/cache/skein-cli ] || export NODE_COMPILE_CACHE=/var/cache/skein-cli';
+/** `postinst` makes it. */
+const snapshot = `${installedAt}/node.snapshot`;
+const useSnapshot = `snapshot=; [ ! -r ${snapshot} ] || snapshot=--snapshot-blob=${snapshot}`;
 
 export async function makeDebianPackage(job: Job, program: ProgramTree): Promise<Package> {
   const root = join(job.work, program.architecture, 'debian');
   const home = join(root, installedAt);
   cpSync(program.folder, home, { recursive: true, verbatimSymlinks: true });
   rmSync(join(home, 'skein'));
-  const launch = `SKEIN_HOME=${installedAt} exec ${installedAt}/node --no-warnings ${installedAt}/dist/cli.js "$@"`;
-  put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${useCache}\n${launch}\n`);
+  const launch = `SKEIN_HOME=${installedAt} exec ${installedAt}/node $snapshot --no-warnings ${installedAt}/dist/cli.js "$@"`;
+  put(join(root, 'usr/bin/skein'), `#!/bin/sh\n${useCache}\n${useSnapshot}\n${launch}\n`);
   moveUnits(root);
   await putDocumentation(job, root);
   await putCompletions(job, root);

@@ -1,5 +1,5 @@
 // The tunnel namespace: a WireGuard device for each key of this host, with every key of each peer, and a route to each peer's tunnel
-// addresses. It has no other devices, so a frame that finds no peer goes nowhere (P9).
+// addresses. It has no link to the underlay, so a frame that finds no peer goes nowhere (P9).
 
 import { tunnelNetns, type KernelObject, type Peer } from '@skein/kernel';
 import { carrierAddress, tunnelAddress } from '@skein/share';
