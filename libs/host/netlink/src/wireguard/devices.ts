@@ -48,7 +48,10 @@ export class WireguardDevices {
   /** The link and its peers. Undefined for other links, and if the program does not answer: then its device is replaced. */
   async read(namespace: OpenNamespace, link: FoundLink): Promise<KernelObject[] | undefined> {
     const { name, type, mtu, isUp } = link;
-    const hasBatches = type === 'veth' && namespace.link(arrivalsOf(name))?.isUp === true;
+    const hasBatches =
+      type === 'veth' &&
+      isTunnelNetns(this.netns) &&
+      namespace.link(arrivalsOf(name))?.isUp === true;
     if (type !== 'wireguard' && type !== 'tun' && !hasBatches) return undefined;
     const state = await this.#control(namespace, link, name)
       .get()
@@ -75,16 +78,17 @@ export class WireguardDevices {
     const key = keyIn(privateKey);
     using underlay = this.open(link.underlay ?? hostNetns);
     if (underlay === undefined) throw new Error(`The namespace ${link.underlay} does not exist`);
+    // The other devices carry no VXLAN, or packets that must be fragmented.
+    const hasBatches = isTunnelNetns(this.netns) && link.underlay === undefined;
     const remove = async (): Promise<void> => {
       await this.stopPrograms([link.name]);
       underlay.socket.run(deleteLink(this.#uniqueName(link.name)));
-      namespace.socket.run(deleteLink(link.name), deleteLink(arrivalsOf(link.name)));
+      namespace.socket.run(deleteLink(link.name));
+      if (hasBatches) namespace.socket.run(deleteLink(arrivalsOf(link.name)));
     };
     try {
       await remove();
       const { name } = link;
-      // The other devices carry no VXLAN, or packets that must be fragmented.
-      const hasBatches = isTunnelNetns(this.netns) && link.underlay === undefined;
       underlay.socket.run(addWireguard(this.#uniqueName(name)));
       const isProgram = underlay.link(this.#uniqueName(name)) === undefined;
       using own = isProgram && hasBatches ? OpenNamespace.unnamed(this.libc) : undefined;
