@@ -164,7 +164,7 @@ function shownOfTunnel(name: string): string[] {
     (device) =>
       `${wg('show', name, device)} dump 2>&1 | cut -f 1-4,8 | tr , '\\t' | sed 's/^/${device} /'`,
   );
-  const settings = `${enter(name)} sh -c 'cd /proc/sys/net/ipv4; grep . ip_forward conf/*/rp_filter conf/*/send*'`;
+  const settings = `${enter(name)} sh -c 'cd /proc/sys/net/ipv4; grep . ip_forward conf/*/rp_filter conf/*/send* ../netfilter/nf_conntrack_udp_timeout'`;
   const lines = sh([...devices, settings].join('\n')).split('\n');
   const inOrder = lines.map((line) => line.split('\t').sort().join(' '));
   return [...[netns, name].flatMap(shownIn), ...rulesIn(enter(name)), ...inOrder].sort();

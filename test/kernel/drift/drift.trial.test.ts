@@ -9,5 +9,5 @@ const lacking = own.lacking ?? (await lackingWireguard());
 describeDrift(
   { title: 'of this machine, in the tunnel', environment: { TUNNEL: '1' }, lacking },
   1,
-  'address fdb flood link namespace peer port route rule sysctl table'.split(' '),
+  'address fdb flood link namespace neighbor peer port route rule sysctl table'.split(' '),
 );
