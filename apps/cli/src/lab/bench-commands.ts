@@ -81,7 +81,7 @@ export function registerBenchCommands(program: SkeinCommand): void {
     .addHelpText(
       'after',
       '\nGroups:\n  all        installed,store,failover,docker,runtimes,tcp,swarm,footprint' +
-        '\n  installed  lookups,tcp,http,encrypted,egress,rootless,compose,withdrawal,shutdown,boot,crowd' +
+        '\n  installed  lookups,tcp,http,encrypted,egress,rootless,command,compose,withdrawal,shutdown,boot,crowd' +
         '\n  store      puts,gets,transactions,watches,failover,keys' +
         '\n  addresses  attaches,keyed,batches,detaches,addresses' +
         '\n  dataplane  tcp-1,tcp-big,tcp-8,udp,requests,latency,latency-loaded,encrypted,steps' +

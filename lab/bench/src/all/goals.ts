@@ -86,7 +86,14 @@ export const goals: Readonly<Record<GoalGroup, readonly GoalEntry[]>> = {
   footprint: [
     ['idle', 'CPU', 'idle cluster, share of one core', '%', null, valueAtMost(5)],
     ['idle', 'PSS', 'idle cluster, memory (PSS)', 'MiB', null, valueAtMost(450)],
-    ['command', 'CPU', 'CPU time of a command', 'ms', 'bare Node', ratioAtMost(2)],
+    [
+      'command',
+      'CPU',
+      "CPU time of a command, with this machine's Node",
+      'ms',
+      'bare Node',
+      ratioAtMost(2),
+    ],
     ['start', 'time', 'start of a cluster to first attach', 's', null, valueAtMost(3)],
   ],
 };

@@ -139,6 +139,23 @@ const compose: Figure = {
   },
 };
 
+const callsPerRound = 5;
+
+const command: Figure = {
+  figure: 'package-command',
+  title: 'CPU time of a command of the Debian package',
+  peerName: 'its bare Node',
+  group: 'command',
+  measures: [{ name: 'CPU', unit: 'ms', goal: atMost(2) }],
+  measure: async (hosts, { name }) => {
+    const call = name === 'skein' ? 'skein network list' : '/usr/lib/skein/node --eval 0';
+    const calls = `for _ in $(seq ${callsPerRound}); do ${call} >/dev/null; done`;
+    const printed = await hosts.on('h1', `bash -ec 'TIMEFORMAT="%U %S"; time ${calls}' 2>&1`);
+    const [user = NaN, system = NaN] = printed.split(' ').map(Number);
+    return { CPU: (1_000 * (user + system)) / callsPerRound };
+  },
+};
+
 export const figures: readonly Figure[] = [
   lookups('own-name', "lookup of a container's name", 'echo server A', 1, 1),
   lookups(
@@ -163,6 +180,7 @@ export const figures: readonly Figure[] = [
   encrypted,
   egress,
   ...rootlessFigures,
+  command,
   compose,
   ...departures,
   ...startFigures,

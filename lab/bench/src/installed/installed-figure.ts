@@ -12,6 +12,7 @@ export const installedGroups = [
   'encrypted',
   'egress',
   'rootless',
+  'command',
   'compose',
   'withdrawal',
   'shutdown',

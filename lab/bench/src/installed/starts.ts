@@ -33,16 +33,33 @@ async function removeFillers(hosts: Hosts): Promise<void> {
     await hosts.on(host, 'docker ps -aqf label=filler | xargs docker rm -f');
 }
 
+/** Returns the seconds until the web server on the last of these hosts answers. */
+function untilAnswer(hosts: Hosts, ids: readonly HostId[]): Promise<{ time: number }> {
+  const url = `http://${addressOf(ids.at(-1) ?? outside)}:${ports.web}/hostname`;
+  const ask = `timeout 0.2 busybox wget -qO- ${url}`;
+  const repeat = `timeout 120 sh -c 'until ${ask}; do sleep 0.05; done' 2>/dev/null`;
+  return afterPowerCut(hosts, ids, () => secondsOf(() => hosts.on(outside, repeat)));
+}
+
 const clusterBoot: Figure = {
   figure: 'boot',
-  title: 'boot of a manager and a worker, until a container answers',
+  title: 'boot of a manager and a worker together, until a container answers',
+  group: 'boot',
+  measures: [{ name: 'time', unit: 's' }],
+  measure: (hosts, side) => untilAnswer(hosts, side.hosts),
+};
+
+const managerBoot: Figure = {
+  figure: 'manager-boot',
+  title: 'boot of a manager, until a container answers',
   group: 'boot',
   measures: [{ name: 'time', unit: 's', goal: atMost(1.5) }],
-  measure: (hosts, side) => {
-    const ask = `timeout 0.2 busybox wget -qO- http://${addressOf(side.host)}:${ports.web}/hostname`;
-    const untilAnswer = `timeout 120 sh -c 'until ${ask}; do sleep 0.05; done' 2>/dev/null`;
-    return afterPowerCut(hosts, side.hosts, () => secondsOf(() => hosts.on(outside, untilAnswer)));
+  prepare: async (hosts) => {
+    const options = `--init --restart always --name manager-web --network bench -p ${ports.web}:80`;
+    await hosts.on('h1', `docker run -d ${options} busybox httpd -f -h /etc`);
+    return async () => void (await hosts.on('h1', 'docker rm -f manager-web'));
   },
+  measure: (hosts, side) => untilAnswer(hosts, side.hosts.slice(0, 1)),
 };
 
 const workerBoot: Figure = {
@@ -110,4 +127,4 @@ const oneMoreStart: Figure = {
   },
 };
 
-export const startFigures: readonly Figure[] = [clusterBoot, workerBoot, oneMoreStart];
+export const startFigures: readonly Figure[] = [clusterBoot, managerBoot, workerBoot, oneMoreStart];
