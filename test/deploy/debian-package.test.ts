@@ -185,6 +185,15 @@ describeWherePossible(lacking, 'the Debian package', () => {
       expect(await hosts.on('h1', `docker run --rm --network web busybox ${client}`)).toBe('hello');
     }, 900_000);
 
+    it('has a snapshot for the start of commands, which all users can read', async () => {
+      expect(await hosts.on('h1', 'stat -c %a /usr/lib/skein/node.snapshot')).toBe('644');
+    });
+
+    it("tells another user to use sudo, also in root's folder", async () => {
+      const command = 'chmod 700 /root; cd /root; runuser -u nobody -- skein network list 2>&1';
+      expect((await hosts.try('h1', command)).stdout).toContain('Run it again with sudo');
+    });
+
     it('makes the worker a manager and back, which its upkeep carries out', async () => {
       const manages = async () =>
         (await hosts.try('h2', 'systemctl is-active skein@consensus')).code === 0;

@@ -154,7 +154,8 @@ export function gatewayUrl(text: string, source: string): string {
 function findClientFile(folder: string, home: string | undefined): GatewayAddress | undefined {
   const places: string[] = [];
   for (let at = folder; ; at = dirname(at)) {
-    places.push(join(at, '.skein'));
+    // As after `runuser` in /root. A file in a folder that this user cannot enter is not theirs.
+    if (succeeds(() => accessSync(at, constants.X_OK))) places.push(join(at, '.skein'));
     if (dirname(at) === at) break;
   }
   if (home !== undefined) places.push(stateFolder(home));

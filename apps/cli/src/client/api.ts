@@ -40,7 +40,11 @@ export class Api extends GatewayClient {
   }
 
   protected override explained(refusal: SkeinError): SkeinError {
-    const { url, tokenElsewhere } = this.address;
+    const { url, source, tokenElsewhere } = this.address;
+    if (source === 'default' && refusal.message.includes('needs TLS')) {
+      const hint = "Add a context with 'skein context add', or set SKEIN_URL and SKEIN_TOKEN.";
+      return new SkeinError(refusal.code, `The gateway needs TLS at ${url}`, { hint });
+    }
     if (refusal.code !== 'unauthenticated' || tokenElsewhere === undefined) return refusal;
     const hint = `Set SKEIN_TOKEN to a token for ${url}; the token in ${tokenElsewhere} is for another gateway.`;
     return new SkeinError(refusal.code, refusal.message, { facts: { ...refusal.facts, hint } });
