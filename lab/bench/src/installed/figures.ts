@@ -158,8 +158,9 @@ const command: Figure = {
 
 export const figures: readonly Figure[] = [
   lookups('own-name', "lookup of a container's name", 'echo server A', 1, 1),
+  lookups('outside-name', 'lookups of one outside name', `echo ${outsideName} A`, 1.2, 1),
   lookups(
-    'outside-name',
+    'outside-names',
     'lookups of outside names that differ',
     `seq -f 'n%g.${outsideName} A' 9999`,
     1.2,

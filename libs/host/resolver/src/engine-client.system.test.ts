@@ -42,6 +42,18 @@ it('gives each query its own answer over one socket, also if their ids are equal
   expect(opened).toBe(1);
 });
 
+it('asks once for identical queries, and answers each with its own id', async () => {
+  let asked = 0;
+  engine.on('message', (query, { port, address }) => {
+    asked += 1;
+    engine.send(asAnswer(query), port, address);
+  });
+  const queries = [1, 2, 3].map((id) => queryFor('a.example', 'A', id));
+  const answers = await Promise.all(queries.map((query) => client.ask(query, 'datagram')));
+  expect(answers).toEqual(queries.map(asAnswer));
+  expect(asked).toBe(1);
+});
+
 it('ignores an answer to another question', async () => {
   engine.on('message', (query, { port, address }) => {
     engine.send(asAnswer(queryFor('other.example', 'A', query.readUInt16BE(0))), port, address);

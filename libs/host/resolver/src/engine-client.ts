@@ -4,7 +4,7 @@
 
 import type { Socket } from 'node:dgram';
 import { datagramSocket } from './datagram-socket';
-import { Forwarder, isAnswerTo, withId, type Via } from './forwarder';
+import { Forwarder, isAnswerTo, resendAfterMs, withId, type Via } from './forwarder';
 import { engineResolver } from './query-redirect';
 import { resolverPort } from './resolver';
 import type { Upstream } from './responder';
@@ -15,15 +15,19 @@ const timeoutMs = 12_500;
 const sweepMs = 500;
 
 interface Pending {
+  /** The whole query except its id. Identical queries share one answer. */
+  readonly key: string;
   readonly query: Buffer;
+  readonly answer: PromiseWithResolvers<Buffer | null>;
   readonly endsAtMs: number;
-  readonly resolve: (answer: Buffer | null) => void;
+  sentAtMs: number;
 }
 
 export class EngineClient implements Upstream {
   readonly #streams: Forwarder;
   /** By the id under which each was sent. */
   readonly #pending = new Map<number, Pending>();
+  readonly #byQuestion = new Map<string, Pending>();
   #socket: Socket | undefined;
   #sweeps: NodeJS.Timeout | undefined;
   #lastId = 0;
@@ -40,20 +44,16 @@ export class EngineClient implements Upstream {
 
   async ask(question: Buffer, via: Via): Promise<Buffer | null> {
     if (via === 'stream') return this.#streams.ask(question, via);
-    // A client has far fewer open queries than there are ids (`resolver.ts`).
-    do this.#lastId = (this.#lastId + 1) % 0x1_0000;
-    while (this.#pending.has(this.#lastId));
-    const query = withId(question, this.#lastId);
-    const { promise, resolve } = Promise.withResolvers<Buffer | null>();
-    this.#pending.set(this.#lastId, { query, endsAtMs: performance.now() + timeoutMs, resolve });
-    try {
-      (this.#socket ??= this.#connect()).send(query);
-    } catch {
-      this.close();
+    const key = question.toString('latin1', 2);
+    const known = this.#byQuestion.get(key);
+    const pending = known ?? this.#add(key, question);
+    const nowMs = performance.now();
+    if (known === undefined || nowMs - pending.sentAtMs >= resendAfterMs) {
+      pending.sentAtMs = nowMs;
+      this.#send(pending.query);
     }
-    const answer = await promise;
-    answer?.writeUInt16BE(question.readUInt16BE(0), 0);
-    return answer;
+    const answer = await pending.answer.promise;
+    return answer && withId(answer, question.readUInt16BE(0));
   }
 
   /** The open queries get no answer. The next one opens a new socket. */
@@ -61,8 +61,33 @@ export class EngineClient implements Upstream {
     clearInterval(this.#sweeps);
     this.#socket?.close();
     this.#socket = undefined;
-    for (const { resolve } of this.#pending.values()) resolve(null);
-    this.#pending.clear();
+    for (const pending of this.#pending.values()) this.#end(pending, null);
+  }
+
+  #add(key: string, question: Buffer): Pending {
+    // A client has far fewer open queries than there are ids (`resolver.ts`).
+    do this.#lastId = (this.#lastId + 1) % 0x1_0000;
+    while (this.#pending.has(this.#lastId));
+    const query = withId(question, this.#lastId);
+    const answer = Promise.withResolvers<Buffer | null>();
+    const pending = { key, query, answer, endsAtMs: performance.now() + timeoutMs, sentAtMs: 0 };
+    this.#pending.set(this.#lastId, pending);
+    this.#byQuestion.set(key, pending);
+    return pending;
+  }
+
+  #send(query: Buffer): void {
+    try {
+      (this.#socket ??= this.#connect()).send(query);
+    } catch {
+      this.close();
+    }
+  }
+
+  #end(pending: Pending, answer: Buffer | null): void {
+    this.#pending.delete(pending.query.readUInt16BE(0));
+    this.#byQuestion.delete(pending.key);
+    pending.answer.resolve(answer);
   }
 
   #connect(): Socket {
@@ -72,9 +97,7 @@ export class EngineClient implements Upstream {
     socket.on('message', (answer) => {
       const id = answer.length >= 2 ? answer.readUInt16BE(0) : -1;
       const pending = this.#pending.get(id);
-      if (pending === undefined || !isAnswerTo(pending.query, answer)) return;
-      this.#pending.delete(id);
-      pending.resolve(answer);
+      if (pending !== undefined && isAnswerTo(pending.query, answer)) this.#end(pending, answer);
     });
     socket.connect(this.port, engineResolver);
     this.#sweeps = setInterval(() => this.#sweep(), sweepMs);
@@ -83,10 +106,9 @@ export class EngineClient implements Upstream {
 
   #sweep(): void {
     const nowMs = performance.now();
-    for (const [id, { endsAtMs, resolve }] of this.#pending) {
-      if (endsAtMs > nowMs) break;
-      this.#pending.delete(id);
-      resolve(null);
+    for (const pending of this.#pending.values()) {
+      if (pending.endsAtMs > nowMs) break;
+      this.#end(pending, null);
     }
     if (this.#pending.size === 0 && this.#sweptId === this.#lastId) this.close();
     this.#sweptId = this.#lastId;

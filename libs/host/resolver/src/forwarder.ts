@@ -30,7 +30,7 @@ const defaultTimeoutMs = 4_500;
 /** The next server is asked after this part of the time. An earlier one may still answer. */
 const nextServerFraction = 0.4;
 /** An identical query after this time may be a client's retry. Clients wait 250 ms or more. */
-const resendAfterMs = 100;
+export const resendAfterMs = 100;
 
 interface PendingQuery {
   readonly answer: Promise<Buffer | null>;
