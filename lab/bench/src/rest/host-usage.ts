@@ -19,7 +19,7 @@ const counters = `
   ip -s link show "to-$1" | awk 'NR == 4 || NR == 6 { sum += $1 } END { print "bytes", sum }'
   usage() { awk -v name="$2" '$1 == "usage_usec" { print name, $2 }' "$1/cpu.stat"; }
   usage "$groups/$1" host
-  for unit in $(find "$groups/$1" -type d -name '*.service'); do usage "$unit" "\${unit##*/}"; done`;
+  for unit in $(find "$groups/$1" -type d -name '*.service'); do usage "$unit" "\${unit##*/}" || [ ! -e "$unit" ]; done`;
 /**
  * `Private_Dirty` would also count pages of Node's own files, since the hosts' disks are in memory.
  * The upkeep is left out: it runs for a second each hour.
