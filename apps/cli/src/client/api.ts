@@ -42,7 +42,7 @@ export class Api extends GatewayClient {
   protected override explained(refusal: SkeinError): SkeinError {
     const { url, source, tokenElsewhere } = this.address;
     if (source === 'default' && refusal.message.includes('needs TLS')) {
-      const hint = "Add a context with 'skein context add', or set SKEIN_URL and SKEIN_TOKEN.";
+      const hint = 'Set SKEIN_URL to its address with https://, and SKEIN_TOKEN to a token.';
       return new SkeinError(refusal.code, `The gateway needs TLS at ${url}`, { hint });
     }
     if (refusal.code !== 'unauthenticated' || tokenElsewhere === undefined) return refusal;
